@@ -55,7 +55,8 @@ func admitRoute(i *installed.Script, data []byte) *core.Failure {
 	a.Next(value.String) // the pattern
 	a.Next(value.String) // the webhook
 	table := a.Next(value.String).Bytes
-	if !a.IsValid() || i != nil && i.Routes != nil && string(table) == i.Routes.Hash() {
+	isCurrentTable := i != nil && i.Routes != nil && string(table) == i.Routes.Hash()
+	if !a.IsValid() || isCurrentTable {
 		return nil
 	}
 	return script.RoutesChanged()

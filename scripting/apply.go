@@ -26,7 +26,7 @@ func (m *Machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result,
 		}
 		if m.users != nil {
 			m.user, m.spent.Steps = m.users[i], 0
-			m.batches.TakeSteps() // of an entry without a user
+			m.batches.TakeSteps() // discards the steps that an Apply without users has left
 			if m.allClaims != nil {
 				m.claims = m.allClaims[i]
 			}

@@ -4,16 +4,16 @@
 // Machine executes commands from the log, one at a time and atomically, and answers queries, in
 // parallel on views. docs/reference/lua.md is the manual for authors of scripts.
 //
-// This package has the Machine, which hands each call to one of its parts, and the functions that
-// encode calls. Read machine.go first. apply.go has the path of a command, query.go that of a
-// query, and reserved_table.go lists the calls whose names begin with @. Each part imports only
-// parts that follow it in this list:
+// This package has the Machine, which runs commands with the help of its parts, and the functions
+// that encode calls. Read machine.go first. apply.go has the path of a command, query.go that of a
+// query, lifecycle.go that of a push, and reserved_table.go lists the calls whose names begin with
+// @. Each part imports only parts that follow it in this list:
 //
 //	internal/views     answers queries, including the reserved ones, such as @events
 //	internal/deferred  fires timers, and ends calls to outside services
 //	internal/upkeep    expires, frees, sorts and converts rows
 //	internal/takeover  how one script replaces another; plans and trials
-//	internal/current   the running script, its state, and the limits of size and memory
+//	internal/current   the state that commands write, and its limits of size and memory
 //	internal/stored    reads zone rules and other stored records
 //	internal/requests  the arguments of reserved calls, and the loop of a batch
 //

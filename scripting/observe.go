@@ -51,12 +51,12 @@ func (m *Machine) announce(e *core.Entry, a *requests.Arguments) core.Result {
 		one := watch.Announced{
 			IsPattern: a.Next(value.Bool).Bool, Name: a.Text(effects.MaxTopic), Count: a.Whole(),
 		}
-		if a.IsValid() && topic != "" && (one.IsPattern || one.Name != topic) {
+		if topic != "" && (one.IsPattern || one.Name != topic) {
 			a.Reject("a stream of one topic has no other subscribers")
 		}
 		all = append(all, one)
 	}
-	if _, ok := value.Integer(holder); !ok && a.IsValid() {
+	if _, ok := value.Integer(holder); !ok {
 		a.Reject("the holder is not an integer")
 	}
 	if f := a.End(); f != nil {

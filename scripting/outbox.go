@@ -77,7 +77,9 @@ func installedAfter(running *installed.Script, command []byte) *installed.Script
 			return nil
 		}
 	}
-	if from := a.Hash(); !a.IsValid() || from != running.Hash && from != [sha256.Size]byte{} {
+	from := a.Hash()
+	isForRunning := from == running.Hash || from == [sha256.Size]byte{}
+	if !a.IsValid() || !isForRunning {
 		return nil
 	}
 	mayBeUnused := func() bool { return true } // only the goroutine that applies can tell

@@ -14,9 +14,10 @@ import (
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// Seed is a secret from which a machine derives the key of state.random. The key becomes the hash
-// of the old key and the seed, so a seed that is known does not reveal a key that is not.
-type Seed [32]byte
+// Seed is a secret of 32 bytes from which a machine derives the key of state.random. The key
+// becomes the hash of the old key and the seed, so a seed that is known does not reveal a key that
+// is not.
+type Seed [requests.SeedBytes]byte
 
 // seedLanguage is the first version of the language with state.random.
 const seedLanguage = 8

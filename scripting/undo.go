@@ -20,7 +20,7 @@ func (m *Machine) undo(e *core.Entry, a *requests.Arguments) (core.Result, error
 	switch verb := a.Text(state.MaxName); verb {
 	case undo.GuardVerb:
 		hashes := a.Text(8 * undo.MaxHashes)
-		if a.IsValid() && len(hashes)%8 != 0 {
+		if len(hashes)%8 != 0 {
 			a.Reject("a hash must have 8 bytes")
 		}
 		if failure := a.End(); failure != nil {
@@ -49,7 +49,7 @@ func readUndoStep(a *requests.Arguments) (_ *undo.Step, rows int) {
 	step := &undo.Step{Name: a.Text(undo.MaxName), Guard: core.Index(a.Integer())}
 	step.Skips = a.Next(value.Bool).Bool
 	a.OpenArray()
-	if rows = a.Left() / undo.RowFields; a.IsValid() && rows > undo.MaxRows {
+	if rows = a.Left() / undo.RowFields; rows > undo.MaxRows {
 		a.Reject(fmt.Sprintf("%d rows, at most %d are allowed", rows, undo.MaxRows))
 	}
 	return step, rows

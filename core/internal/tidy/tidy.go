@@ -61,7 +61,7 @@ var Rules = []Rule{
 	{28, "no package-level variables but errors, registries and tables", checkVariables},
 	{28, "init only registers", checkInit},
 	{30, "the pure core starts no goroutine, imports nothing impure, ranges over no map", checkPure},
-	{30, "replicated code of the Lua machine takes nothing from the host", checkReplicated},
+	{30, "the replicated parts of the Lua machine take nothing from the host", checkReplicated},
 	{31, "imports follow the arrows of core/doc.go", checkArrows},
 	{39, "tests neither sleep nor skip", checkTests},
 	{40, "allocations are not counted under the race detector", checkAllocations},

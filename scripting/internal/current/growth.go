@@ -99,7 +99,8 @@ func (g *Growth) update(function []byte, route *script.Routed, next func(growthS
 	if g.sums == nil {
 		g.sums = map[string]growthSum{}
 	}
-	if hasRoom := len(g.sums) < maxWatched; ok || hasRoom && (isRoute || script.IsName(name)) {
+	mayAdd := !ok && len(g.sums) < maxWatched && (isRoute || script.IsName(name))
+	if ok || mayAdd {
 		g.sums[strings.Clone(name)] = next(sum)
 	}
 }

@@ -2,11 +2,14 @@ package current
 
 import (
 	"math"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // migrationSlack is what migrate may add under any bound, such as a mark that it has run. It
@@ -75,4 +78,18 @@ func (b MigrationBound) Judge(
 		return core.Result{Failure: LacksMemory("the machine would grow beyond %s", b.memory.exempt)}
 	}
 	return r
+}
+
+// RecordMigrated adds a version to stored.MigratedName, and commits.
+func (st *State) RecordMigrated(version int) {
+	space := st.Space
+	if !slices.Contains(space.Names(), stored.MigratedName) {
+		if _, err := space.Arrange(append(space.Names(), stored.MigratedName)); err != nil {
+			return // no room for a collection; the rollback has warned, and must not fail for this
+		}
+	}
+	at := slices.Index(space.Names(), stored.MigratedName)
+	space.Set(at, state.IntegerKey(nil, int64(version)), value.AppendNumber(nil, float64(version)))
+	space.Commit()
+	st.Live = space.Live()
 }

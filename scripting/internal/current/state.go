@@ -2,15 +2,12 @@ package current
 
 import (
 	"fmt"
-	"slices"
 	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 	"github.com/tidelock-raft/tidelock/scripting/state"
-	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // State is the running script with its state. The parts of a Machine share it by a pointer, as
@@ -60,18 +57,4 @@ func (st *State) NextTime(of effects.Schedule, after int64) (int64, error) {
 		return 0, fmt.Errorf("find the next time of the schedule %s: %w", of.Command, err)
 	}
 	return due, nil
-}
-
-// RecordMigrated adds a version to stored.MigratedName, and commits.
-func (st *State) RecordMigrated(version int) {
-	space := st.Space
-	if !slices.Contains(space.Names(), stored.MigratedName) {
-		if _, err := space.Arrange(append(space.Names(), stored.MigratedName)); err != nil {
-			return // no room for a collection; the rollback has warned, and must not fail for this
-		}
-	}
-	at := slices.Index(space.Names(), stored.MigratedName)
-	space.Set(at, state.IntegerKey(nil, int64(version)), value.AppendNumber(nil, float64(version)))
-	space.Commit()
-	st.Live = space.Live()
 }

@@ -9,7 +9,7 @@
 //	timers.go     Timers.FireDue fires the timers that are due; read this first
 //	held.go       timers whose command has failed, and the command @timers
 //	schedules.go  skipped times and stalled schedules
-//	outside.go    Outside, and its summary of the outbox
+//	outside.go    Outside, the part for calls to services, and the summary that the node reads
 //	answers.go    the commands @answer and @calls
 //	deadlines.go  the timeouts of outside calls
 //	waiting.go    timers and answers that wait for room

@@ -8,7 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
-// PublishWaiting updates the result of AwaitsRoom after a batch, and reports whether it has
+// PublishWaiting updates the result of State.AwaitsRoom after a batch, and reports whether it has
 // changed.
 func (o *Outside) PublishWaiting() bool {
 	waits := o.Effects.WaitingTimers() > 0

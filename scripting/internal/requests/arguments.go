@@ -159,12 +159,3 @@ func (a *Arguments) End() *core.Failure {
 	}
 	return script.Failed(script.BadArguments, script.Text(a.c.Name)+": "+a.problem).Failure
 }
-
-// Reply encodes a result.
-func Reply(v any) core.Result {
-	data, err := value.FromAny(nil, v)
-	if err != nil {
-		return script.Failed(script.Error, err.Error())
-	}
-	return core.Result{Value: data}
-}

@@ -7,8 +7,8 @@
 //
 //	arguments.go  Arguments, which reads a reserved call; read this first
 //	names.go      names, failure codes and limits of reserved calls
-//	scripts.go    arguments that bring a script, and the marks of plans and earlier versions
+//	scripts.go    the script in a @push, and whether the call is a plan or about a rollback
 //	batch.go      BatchRun, the loop of @batch
-//	run.go        what running a call needs both in an entry and on a view
+//	run.go        a call's random seed, its reported cost and its reply; the query @route
 //	wait.go       the condition of a command that waits
 package requests

@@ -26,3 +26,6 @@ const MaxCallID = state.MaxName + 32
 
 // MaxTimerID bounds the id of a timer in a reserved call, in bytes.
 const MaxTimerID = 64
+
+// SeedBytes is the length of a seed of state.random.
+const SeedBytes = 32

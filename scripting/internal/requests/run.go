@@ -4,6 +4,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // MinReportedSteps is the number of steps below which a call costs less than its request does.
@@ -22,4 +23,13 @@ func QueryRoute(s *script.Script, v *state.View, c *script.Call) core.Result {
 		return core.Result{Failure: f}
 	}
 	return s.QueryRoute(v, routed, c)
+}
+
+// Reply encodes a result.
+func Reply(v any) core.Result {
+	data, err := value.FromAny(nil, v)
+	if err != nil {
+		return script.Failed(script.Error, err.Error())
+	}
+	return core.Result{Value: data}
 }

@@ -7,5 +7,5 @@
 //	timers.go     the call of a schedule's timer, and the description of skipped times
 //	callbacks.go  the call by which a script gets the answer of a service
 //	unused.go     whether a state is still as its installation has made it
-//	versions.go   rollbacks, and their record in the state
+//	versions.go   IsRollback, and the name of the collection of migrated versions
 package stored

@@ -48,8 +48,8 @@ func ZoneRulesIn(v *state.View) ZoneRules {
 	return z
 }
 
-// CheckZones returns an error unless a command can have stored the rules of a state, and
-// they have the zones of the schedules.
+// CheckZones returns an error if the zone rules of a restored state are malformed, or lack the zone
+// of a schedule.
 func CheckZones(s *script.Script, space *state.Space) error {
 	z := ZoneRulesIn(space.Live())
 	if !libraries.IsRelease(z.release) || len(z.stored) > libraries.MaxZones {

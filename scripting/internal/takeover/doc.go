@@ -1,7 +1,8 @@
 // Package takeover owns the rules by which one script replaces another: in a push, a rollback or an
 // upgrade of the language, and in their plans and trials. It keeps no state between calls, and
 // works on the state that it is given, which may be a copy. It only begins builds and conversions;
-// package upkeep carries them out.
+// package upkeep carries them out. The commands @push and @rollback begin in
+// scripting/lifecycle.go.
 //
 // This code decides replicated results, including the reports of plans. Old logs must replay
 // unchanged. Package views calls it too, so that a query predicts what the command does.
@@ -12,7 +13,7 @@
 //	builds.go       Build, the record of an index that is sorted before a push
 //	conversions.go  the cursors with which conversions begin
 //	progress.go     the report on builds and conversions
-//	plan.go         Plan and Trial: a replacement that is reported and rolled back
+//	plan.go         Trial, a replacement that is rolled back, and Plan, the command that runs one
 //	rollback.go     the plan of a rollback, and whether a rollback leaves the data migrated
 //	rowtrial.go     RowTrial, which tries convert and the row types without storing a row
 //	writes.go       counting the writes of migrate

@@ -1,7 +1,6 @@
 package takeover
 
 import (
-	"crypto/sha256"
 	"slices"
 	"strings"
 
@@ -9,14 +8,15 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/current"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // TakeState arranges a space for the collections of s, which replaces the script other. Collections
-// keep their rows, and migrate changes them if s is the newer version. The caller commits, or rolls
-// back: after a failure, or after it has called undo.
+// keep their rows, and migrate changes them if s is the newer version. After a failure the caller
+// rolls back. Otherwise it either commits, or calls undo and rolls back.
 func TakeState(
 	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, fx *effects.Store,
 	seed []byte, bound current.MigrationBound,
@@ -128,7 +128,7 @@ func BeginOutbox(s *script.Script, space *state.Space, index core.Index) {
 }
 
 // ZeroSeed returns a seed for a replacement of the script that is only tried.
-func ZeroSeed() []byte { return make([]byte, sha256.Size) }
+func ZeroSeed() []byte { return make([]byte, requests.SeedBytes) }
 
 // beginRandom gives a script that uses state.random a key, before its migrate runs. seed may be
 // nil.
@@ -143,4 +143,13 @@ func beginRandom(s *script.Script, space *state.Space, seed []byte) *core.Failur
 			"state.random()").Failure
 	}
 	return nil
+}
+
+// WithRandomKey adds script.RandomName to the names of collections, of which BuildsName stays last.
+func WithRandomKey(all []string) []string {
+	at := slices.Index(all, BuildsName)
+	if at < 0 {
+		at = len(all)
+	}
+	return slices.Insert(all, at, script.RandomName)
 }

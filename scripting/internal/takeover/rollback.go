@@ -50,15 +50,6 @@ func HasEffect(s *script.Script, v *state.View, version int) bool {
 	return r.Failure != nil || s.Poll.NeedsEntry
 }
 
-// WithRandomKey adds script.RandomName to the names of collections, of which BuildsName stays last.
-func WithRandomKey(all []string) []string {
-	at := slices.Index(all, BuildsName)
-	if at < 0 {
-		at = len(all)
-	}
-	return slices.Insert(all, at, script.RandomName)
-}
-
 // RollbackCall calls the function rollback of s, with the version to return to.
 type RollbackCall func(e *core.Entry, s *script.Script, to int) core.Result
 

@@ -1,14 +1,15 @@
-// Package upkeep owns the work that the machine does on rows by itself, outside the commands of the
-// script. Long work advances by one step with each @fire; see Machine.fire in scripting/timers.go.
+// Package upkeep owns the work that the machine itself does on rows: it expires, frees, sorts and
+// converts them, and writes those of commands that need no interpreter. Long work advances by one
+// step with each @fire; see Machine.fire in scripting/timers.go.
 //
 // This code decides replicated results, including how many rows a step takes. Old logs must replay
 // unchanged.
 //
-//	sweeper.go      Sweeper deletes expired rows, and rows without an owner; read this first
+//	sweeper.go      Sweeper deletes expired rows, and those within deleted rows; read this first
 //	builder.go      Builder sorts the rows for a new index, before a push
 //	conversions.go  Builder.StepConversion converts and stores rows, after a push
-//	bulk.go         Bulk writes the rows of commands so simple that they need no interpreter
+//	bulk.go         Bulk writes the rows of commands that only store; see scripting/store.go
 //
-// If a script reads a row that no step has reached, package language converts that row for the one
-// call, in its convert.go.
+// The script's function convert is called by package language, in its convert.go: for each row of a
+// step, and whenever the script reads a row that no step has reached.
 package upkeep

@@ -44,8 +44,8 @@ func (s *Sweeper) BeforeEntry(e *core.Entry) {
 // the timekeeper proposes @fire.
 //
 // The number of rows that one entry deletes has no limit, although a million rows delay it by some
-// seconds. With a limit, commands would count and read expired rows. As set and add keep the time
-// of a row, what they write to an expired one would be deleted soon after.
+// seconds. With a limit, commands would count and read expired rows. A map's methods set and add
+// keep a row's time of expiry, so what they write to an expired one would be deleted soon after.
 
 // NextExpiry returns when the next row expires, in milliseconds, or effects.Never. It may be called
 // from any goroutine.

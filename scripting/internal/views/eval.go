@@ -19,7 +19,7 @@ import (
 // The limits of an evaluation.
 const (
 	evalTime      = 30 * time.Second
-	evalBytes     = 64 << 20 // that it holds at a time
+	evalBytes     = 64 << 20 // that it holds at a time; a test in package behaviour has a copy
 	evalSteps     = 1 << 50  // the time ends before
 	maxEvalOutput = 1000     // lines
 	maxEvalTail   = 4 << 10  // bytes of output in the message of a failure

@@ -50,7 +50,7 @@ type View struct {
 	wall        func() int64 // may be nil
 	batches     requests.BatchRun
 	hadRows     bool
-	isFrozen    bool // it is not the view of an entry, so no replicated result depends on it
+	isFrozen    bool // it runs beside Apply; see script.Script.MayRefuse
 
 	s       *script.Script // nil: none was needed yet
 	sought  [state.MaxWarm]state.Sought
@@ -71,7 +71,7 @@ func NewFrozen(c Config) *View {
 }
 
 // NewLive returns a View of the current rows and effects, for one call of a Handler on the
-// goroutine that applies. It needs no Release.
+// goroutine that applies. Do not call Release.
 func NewLive(c Config, user, claims string) *View {
 	v := NewFrozen(c)
 	v.isFrozen, v.request = false, &core.Request{User: user, Claims: claims}

@@ -93,8 +93,10 @@ func (v *View) Poll(a *requests.Arguments) core.Result {
 	}
 	v.s.Clock, v.s.Request = QueryClock(&v.last, v.wall, 0), v.request
 	result, wait, ok := v.s.RunPoll(v.v, call, callerOf(v.request), mayWait)
-	switch v.steps = v.s.Used().Steps; {
-	case !ok || wait != nil && wait.Call != nil:
+	v.steps = v.s.Used().Steps
+	waitsWithOtherCall := wait != nil && wait.Call != nil
+	switch {
+	case !ok || waitsWithOtherCall:
 		return needsEntry
 	case wait != nil:
 		return core.Result{Value: value.AppendString(nil, requests.ConditionOf(wait))}
