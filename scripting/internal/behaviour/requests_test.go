@@ -134,7 +134,9 @@ func TestRelease03FindsARequestTooOldToSend(t *testing.T) {
 	}
 }
 
-func TestVersion8HasNoTrailingSlash(t *testing.T) {
+func TestTrailingSlashNeedsVersion9(t *testing.T) {
+	l := installedIn(t, requester(1), 9)
+	l.want(encode(t, "send", `{"path":["a"],"trailing_slash":true}`), `"`)
 	installedIn(t, requester(1), 8).wantNoTrace(encode(t, "send", `{"trailing_slash":true}`),
 		"error: api.lua:4: request has no option 'trailing_slash'; there is method, path, query, "+
 			"headers, json, form, body")

@@ -67,6 +67,9 @@ func TestFirstScriptNeedsLanguage10(t *testing.T) {
 	if strings.Contains(string(snapshotOf(t, l.Machine)), emptiedMark) {
 		t.Error("a snapshot in version 9 of the language has the mark")
 	}
+	l = installedIn(t, namedScript("a", 3), 10)
+	push, err = EncodePushIn(namedScript("b", 1), scriptOf(l).Hash, 10)
+	l.want(must(t, push, err), "{")
 }
 
 func TestEmptiedMachineOfAnOlderLanguageKeepsItsScript(t *testing.T) {

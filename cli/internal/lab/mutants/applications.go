@@ -5,7 +5,7 @@ var applications = []Mutant{
 	{
 		Name: "a build misses writes behind its cursor", File: "scripting/state/space.go",
 		Old: "if s.key(at) < o.sorted {", New: "if o.sorted == beyond {",
-		Violates: "an index is sorted",
+		Test: "TestBuildChangesNoOutcome", Package: behaviour,
 	}, {
 		Name: "a row is renamed behind the cursor unconverted",
 		File: "scripting/internal/language/rows.go",

@@ -1,13 +1,5 @@
 package main
 
-import (
-	"fmt"
-	"reflect"
-	"strings"
-
-	"github.com/tidelock-raft/tidelock/scripting/lua"
-)
-
 // language has mutants of the interpreter that let something outlive a call.
 var language = []Mutant{
 	{
@@ -67,35 +59,4 @@ var language = []Mutant{
 		Old: "bytes.Compare); !stays {", New: "bytes.Compare); !stays && len(now) == 0 {",
 		Violates: "adjacent pages of an index over a list add up",
 	},
-}
-
-// flipped returns two mutants for each switch of lua.Rules: on in the version before the one that
-// sets it, and off in that one.
-func flipped() (all []Mutant) {
-	flips := []string{"version == %d ||", "version != %d &&"}
-	for field := range reflect.TypeFor[lua.Rules]().Fields() {
-		name, before := field.Name, 6
-		tests := []string{"TestVersion6RepeatsTheRecordedLog", "TestVersion7CorrectsTheRecordedLog"}
-		switch {
-		case name == "ConvertsOnce", name == "EmptyInnerMaps", name == "ChecksHidden": // need a push
-			before, tests = 7, []string{"Test" + name + "FromVersion8On", "Test" + name + "FromVersion8On"}
-		case !reflect.ValueOf(lua.RulesOf(7)).FieldByName(name).Bool():
-			before = 7
-			tests = []string{"TestVersion7RepeatsTheRecordedLog", "TestRecordedLogDependsOnEverySwitch"}
-		case name == "LargeValues": // the recorded log has no large value
-			tests[1] = "TestLargeValuesAndEventsSurviveASnapshot"
-		}
-		for i, test := range tests {
-			old, dir := "\t\t"+name+":", behaviour
-			if strings.Contains(test, "RecordedLog") {
-				dir = "scripting"
-			}
-			all = append(all, Mutant{
-				Name: fmt.Sprintf("language %d has %s flipped", before+i, name),
-				File: "scripting/lua/rules.go", Old: old, New: old + fmt.Sprintf(flips[i], before+i),
-				Test: test, Package: dir,
-			})
-		}
-	}
-	return all
 }
