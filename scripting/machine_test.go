@@ -35,3 +35,28 @@ func TestMachineExportsNothingOfItsParts(t *testing.T) {
 		}
 	}
 }
+
+// TestAliasesKeepTheirMembers checks what make api cannot, because it leaves out internal packages.
+func TestAliasesKeepTheirMembers(t *testing.T) {
+	for want, v := range map[string]any{
+		"Name string, Text []uint8": Source{},
+		"Source requests.Source, Language uint32, Libraries []core.LibraryStatus, Mark": Earlier{},
+		"Services []string, Loads []script.ServiceLoad, Made core.Index, History core.HistoryID, " +
+			"HasMigrated bool": Outbox{},
+		"Entry core.Position, ID string, Command string, Failure core.Failure, " +
+			"Fate deferred.TimerFate, Retry int64, Consequence": FailedTimer{},
+	} {
+		var members []string
+		for field := range reflect.TypeOf(v).Fields() {
+			if field.IsExported() {
+				members = append(members, field.Name+" "+field.Type.String())
+			}
+		}
+		for method := range reflect.PointerTo(reflect.TypeOf(v)).Methods() {
+			members = append(members, method.Name)
+		}
+		if got := strings.Join(members, ", "); got != want {
+			t.Errorf("%T: got %s, want %s", v, got, want)
+		}
+	}
+}
