@@ -57,8 +57,8 @@ func TestShowKeepsTheCommandsOfEarlierReleasesInJSON(t *testing.T) {
 // from the result whether it is a command.
 func TestEveryReservedCommandHasWords(t *testing.T) {
 	names := map[string]bool{}
-	for _, pattern := range []string{"../../scripting/*.go", "../../scripting/value/*/*.go"} {
-		for _, path := range must(filepath.Glob(pattern)) {
+	for _, pattern := range []string{"*.go", "internal/requests/*.go", "value/*/*.go"} {
+		for _, path := range must(filepath.Glob("../../scripting/" + pattern)) {
 			for _, m := range regexp.MustCompile(`= "(@\w+)"`).FindAllSubmatch(must(os.ReadFile(path)), -1) {
 				names[string(m[1])] = true
 			}

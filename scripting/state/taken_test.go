@@ -75,7 +75,7 @@ func field[T any](m *machine, names ...string) T {
 
 func TestPutsOverwriteTheRowsThatWarmHasFound(t *testing.T) {
 	m := start(t, scripting.Default())
-	s := field[*state.Space](m, "space")
+	s := field[*state.Space](m, "state", "Space")
 	put := func(val string) func(int) []any {
 		return func(i int) []any { return []any{fmt.Sprint("key", i), val} }
 	}
@@ -101,7 +101,7 @@ func TestPutsOverwriteTheRowsThatWarmHasFound(t *testing.T) {
 func TestEventsAreInTheTail(t *testing.T) {
 	m := startRows(t, "{}", `emit("first", i) emit("second", i)`)
 	m.apply(500, "run", number)
-	if got := state.PairsInTails(field[*state.Space](m, "effects", "space")); got != 1000 {
+	if got := state.PairsInTails(field[*state.Space](m, "state", "Effects", "space")); got != 1000 {
 		t.Errorf("got %d events in the tail, want 1000", got)
 	}
 }
@@ -109,7 +109,7 @@ func TestEventsAreInTheTail(t *testing.T) {
 func TestRemovalFromAQueueUsesTallies(t *testing.T) {
 	m := startRows(t, "{}", `rows:set(i, "job") if i % 3 == 0 then rows:delete(i / 3) end`)
 	m.apply(3000, "run", number)
-	s := field[*state.Space](m, "space")
+	s := field[*state.Space](m, "state", "Space")
 	leaves := state.SpoilTallies(s, 0)
 	m.apply(1, "remove", func(int) []any { return nil })
 	if got := -s.SizeOf(0); got < leaves-2 { // the first and the last leaf have changed
@@ -121,7 +121,7 @@ func TestOrdersAreFoundByHintsAndHaveNoEntries(t *testing.T) {
 	m := startRows(t, `{ indexes = { ref = { "ref", unique = true }, due = { "open", "due" } } }`,
 		`rows:set("order-" .. i, { ref = "ref-" .. i * 7919 % 10007, open = i % 2 == 0, due = -i })`)
 	m.apply(5000, "run", number)
-	for _, l := range state.LayoutsOf(field[*state.Space](m, "space"), 0) {
+	for _, l := range state.LayoutsOf(field[*state.Space](m, "state", "Space"), 0) {
 		if l.Slots < 5000 || l.Entries > 0 || l.Ties > l.Slots/5 {
 			t.Errorf("order %q: got %d entries and %d ties in %d slots, want none and at most a fifth",
 				l.By, l.Entries, l.Ties, l.Slots)
@@ -139,7 +139,7 @@ func TestStoredStringsAreCheckedByTheirHeads(t *testing.T) {
 	m.apply(1, "put", func(int) []any { return []any{"list", []any{"a string"}} })
 	unusual := map[string]any{strings.Repeat("k", 32): "a string"}
 	m.apply(1, "put", func(int) []any { return []any{"map", unusual} })
-	rows := field[*state.Space](m, "space").Live().Page(nil, 0, "", "", 10)
+	rows := field[*state.Space](m, "state", "Space").Live().Page(nil, 0, "", "", 10)
 	if len(rows) != len(sizes)+2 {
 		t.Fatalf("got %d rows, want %d", len(rows), len(sizes)+2)
 	}
@@ -163,7 +163,7 @@ func TestTextReadsTheStringsOfRowsAndResults(t *testing.T) {
 	m := startRows(t, "{}", `rows:set(i, { id = "order-" .. i, note = ("n"):rep(85 * i) })`)
 	m.apply(4, "run", number) // the longest note has 255 bytes
 	var rows []byte
-	for _, row := range field[*state.Space](m, "space").Live().Page(nil, 0, "", "", 10) {
+	for _, row := range field[*state.Space](m, "state", "Space").Live().Page(nil, 0, "", "", 10) {
 		rows = append(rows, row.Val...)
 	}
 	wantTexts(t, "rows", rows, 4*4)

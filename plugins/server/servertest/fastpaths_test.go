@@ -144,9 +144,9 @@ func TestKVTakesItsFastPaths(t *testing.T) {
 		want(t, "(*Machine).store", "!gocodec.appendReflected", "!(*accessors).Set")
 	calls(t, c, 1, "put_all", func(int) []any {
 		return []any{map[string]int{"a": 1, "b": 2}}
-	}).want(t, "(*bulk).storeAll", "gocodec.appendReflected")
+	}).want(t, "(*Bulk).StoreAll", "gocodec.appendReflected")
 	queries[string](t, c, 10, "get", key(0)).
-		want(t, "(*view).QueryAll", "(*Script).Found", "!(*interpreter).Invoke", "!gocodec.decodeFitted")
+		want(t, "(*View).QueryAll", "(*Script).Found", "!(*interpreter).Invoke", "!gocodec.decodeFitted")
 
 	calls(t, c, 1, "put", func(int) []any { return []any{"row", map[string]string{"a": text}} }).
 		want(t, "(*accessors).Set")
@@ -212,7 +212,7 @@ func TestRedisTakesItsFastPaths(t *testing.T) {
 		})
 	}
 	r := send(2*manyRows, "+OK\r\n", func(i int) []string { return []string{"SET", key(i), "v"} })
-	r.want(t, "(*batchRun).run", "(*prefetcher).add", "(*accessors).Set", "api.(*batched).Submit")
+	r.want(t, "(*BatchRun).Run", "(*prefetcher).add", "(*accessors).Set", "api.(*batched).Submit")
 	if runtime.GOOS == "linux" { // elsewhere all replies wait for the goroutine that writes
 		r.want(t, "!(*output).enqueue")
 	}

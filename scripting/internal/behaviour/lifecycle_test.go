@@ -153,16 +153,17 @@ func TestFailedPushLeavesNoTrace(t *testing.T) {
 		src  Source
 		want string
 	}{
-		"error":    {migrate("error('no')"), "error: migrate: shop.lua:"},
-		"fail":     {migrate("fail('mine', 'why')"), "mine: migrate: why"},
-		"limit":    {migrate("while true do end"), "limit: migrate: "},
-		"result":   {migrate("return function() end"), "error: migrate: "},
-		"syntax":   {Source{"s.lua", []byte("return {{\n")}, "refused: s.lua:"},
-		"version":  {shop(1, declare, ""), "version: "},
-		"name":     {Default(), "refused: kv.lua: this machine is kv, the one that runs is shop"},
-		"kind":     {shop(2, mapA+` state.map("v")`, ""), "refused: 'v' is a map in one version"},
-		"crowd":    {shop(2, mapA+crowd.String(), ""), "refused: state: too many collections"},
-		"too long": {Source{"s.lua", make([]byte, bundle.MaxSource+1)}, "bad_arguments: @push: "},
+		"error":   {migrate("error('no')"), "error: migrate: shop.lua:"},
+		"fail":    {migrate("fail('mine', 'why')"), "mine: migrate: why"},
+		"limit":   {migrate("while true do end"), "limit: migrate: "},
+		"result":  {migrate("return function() end"), "error: migrate: "},
+		"syntax":  {Source{Name: "s.lua", Text: []byte("return {{\n")}, "refused: s.lua:"},
+		"version": {shop(1, declare, ""), "version: "},
+		"name":    {Default(), "refused: kv.lua: this machine is kv, the one that runs is shop"},
+		"kind":    {shop(2, mapA+` state.map("v")`, ""), "refused: 'v' is a map in one version"},
+		"crowd":   {shop(2, mapA+crowd.String(), ""), "refused: state: too many collections"},
+		"too long": {Source{Name: "s.lua", Text: make([]byte, bundle.MaxSource+1)},
+			"bad_arguments: @push: "},
 	} {
 		t.Run(what, func(t *testing.T) {
 			l.wantNoTrace(pushOver(t, l.Machine, c.src), c.want)
@@ -239,7 +240,8 @@ func TestScriptAndRehearsal(t *testing.T) {
 		string(shop(2, mapA,
 			"migrate = function() a:set(1, 1) fail('no', 'x') end").Text): "no: migrate: x",
 	} {
-		if got := ask(EncodeRehearse(Source{"f.lua", []byte(src)})); !strings.HasPrefix(got, want) {
+		got := ask(EncodeRehearse(Source{Name: "f.lua", Text: []byte(src)}))
+		if !strings.HasPrefix(got, want) {
 			t.Errorf("rehearsal: got %s, want %s", got, want)
 		}
 	}

@@ -123,7 +123,9 @@ func TestLossesAreDescribed(t *testing.T) {
 		  migrate = function() rows:set("moved", holed()) end,
 		  commands = { set = function() rows:set(7, holed()) end,
 		    undone = function() rows:set(8, holed()) fail("no") end } }`
-	source := func(version int) Source { return Source{"loss.lua", fmt.Appendf(nil, script, version)} }
+	source := func(version int) Source {
+		return Source{Name: "loss.lua", Text: fmt.Appendf(nil, script, version)}
+	}
 	m := machineIn(t, source(1), Language)
 	var got []string
 	m.OnLostKeys(func(l LostKeys) { got = append(got, fmt.Sprint(l)) })
