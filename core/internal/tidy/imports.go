@@ -23,9 +23,7 @@ var impure = []string{
 }
 
 // isPure reports whether rule 30 holds for the package.
-func isPure(dir string) bool {
-	return slices.ContainsFunc(pure, func(tree string) bool { return within(dir, tree) })
-}
+func isPure(dir string) bool { return withinAny(dir, pure) }
 
 // checkPure is rule 30.
 func checkPure(p *Package, report Report) {
@@ -37,9 +35,7 @@ func checkPure(p *Package, report Report) {
 		case *ast.GoStmt:
 			report(n.Pos(), "go statement")
 		case *ast.ImportSpec:
-			if imported := importPath(n); slices.ContainsFunc(impure, func(tree string) bool {
-				return within(imported, tree)
-			}) {
+			if imported := importPath(n); withinAny(imported, impure) {
 				report(n.Pos(), "import of %s", imported)
 			}
 		case *ast.RangeStmt:

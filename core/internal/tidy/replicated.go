@@ -40,8 +40,3 @@ func checkReplicated(p *Package, report Report) {
 		}
 	})
 }
-
-// withinAny reports whether path is within one of the trees.
-func withinAny(path string, trees []string) bool {
-	return slices.ContainsFunc(trees, func(tree string) bool { return within(path, tree) })
-}

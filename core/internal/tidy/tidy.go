@@ -14,6 +14,7 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"slices"
 	"strings"
 )
 
@@ -81,6 +82,11 @@ func (r Rule) Findings(p *Package) []string {
 // within reports whether path is tree or lies below it.
 func within(path, tree string) bool {
 	return path == tree || strings.HasPrefix(path, tree+"/")
+}
+
+// withinAny reports whether path is within one of the trees.
+func withinAny(path string, trees []string) bool {
+	return slices.ContainsFunc(trees, func(tree string) bool { return within(path, tree) })
 }
 
 // code returns the files that are no tests.
