@@ -5,9 +5,9 @@
 // parallel on views. docs/reference/lua.md is the manual for authors of scripts.
 //
 // This package has the Machine, which runs commands with the help of its parts, and the functions
-// that encode calls. Read machine.go first. apply.go has the path of a command, query.go that of a
-// query, lifecycle.go that of a push, and reserved_table.go lists the calls whose names begin with
-// @. Each part imports only parts that follow it in this list:
+// that encode calls. Read machine.go first. apply.go follows a command, query.go a query,
+// lifecycle.go a push, and reserved_table.go lists the calls whose names begin with @. Each part
+// imports only parts that follow it in this list:
 //
 //	internal/views     answers queries, including the reserved ones, such as @events
 //	internal/deferred  fires timers, and ends calls to outside services

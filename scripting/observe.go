@@ -51,7 +51,8 @@ func (m *Machine) announce(e *core.Entry, a *requests.Arguments) core.Result {
 		one := watch.Announced{
 			IsPattern: a.Next(value.Bool).Bool, Name: a.Text(effects.MaxTopic), Count: a.Whole(),
 		}
-		if topic != "" && (one.IsPattern || one.Name != topic) {
+		isThisTopic := !one.IsPattern && one.Name == topic
+		if topic != "" && !isThisTopic {
 			a.Reject("a stream of one topic has no other subscribers")
 		}
 		all = append(all, one)

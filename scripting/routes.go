@@ -74,7 +74,8 @@ func TrialOfWebhooks(command []byte) (query []byte, from [sha256.Size]byte) {
 	default:
 		return nil, from
 	}
-	if a.IsValid() && (len(src.Text) == 0 || bytes.Contains(src.Text, []byte("webhook"))) {
+	mayHaveWebhooks := len(src.Text) == 0 || bytes.Contains(src.Text, []byte("webhook"))
+	if a.IsValid() && mayHaveWebhooks {
 		query, _ = EncodeTrial(src, language, noRows) // the command had the same strings
 	}
 	return query, from

@@ -61,7 +61,8 @@ func (st *State) Allows(bytes int) bool {
 		return b.refusal == nil
 	}
 	size := st.Size() + st.Effects.EventBytes() + int64(bytes)
-	return size <= b.bytes && (b.memory.peak == 0 || size <= b.memory.exempt)
+	fitsMemory := b.memory.peak == 0 || size <= b.memory.exempt
+	return size <= b.bytes && fitsMemory
 }
 
 // AllowsStore reports whether no bound can refuse a store of n items with so many bytes.

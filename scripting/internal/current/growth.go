@@ -14,7 +14,7 @@ import (
 // function replaces its sum. The sums are not replicated, and no result depends on them.
 const (
 	// growthSlack is how much a function may grow the state before it counts as growing, in bytes.
-	// One that deletes may also count its calls.
+	// A function that deletes may also count its calls.
 	growthSlack = 4 << 10
 	// maxTrialBytes bounds a call that may be a deletion, of a function that has not shrunk the state
 	// yet. A longer one is expected to grow the state, until its function has been observed.
@@ -53,7 +53,7 @@ func (g *Growth) Expected(name, call []byte) int {
 	switch isLong := len(call) > maxTrialBytes; {
 	case sum.bytes < 0:
 		return -1
-	case sum.bytes > growthSlack || isLong && sum.calls == 0:
+	case sum.bytes > growthSlack, isLong && sum.calls == 0:
 		return 1
 	case sum.calls > trialCalls || isLong:
 		return 0

@@ -18,14 +18,14 @@ type State struct {
 	Space   *state.Space
 	Live    *state.View // the current view of Space
 	Effects *effects.Store
-	orders  [][]string // those of Writer
+	orders  [][]string // the result of Writer.Orders
 	hadRows bool       // after some entry; see NoteRows
 
 	limit     SizeLimit
 	timerRoom int64 // see BeginDeferred
 	bounds    bounds
 	waiting   waiting
-	pacer     pacer
+	allocated int64 // bytes that commands have allocated since Pace last checked the memory
 
 	unfreed atomic.Int64 // see Unfreed; other goroutines read it
 

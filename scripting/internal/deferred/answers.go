@@ -87,7 +87,7 @@ func (o *Outside) reportLongAnswer(e *core.Entry, id, command string) {
 func (o *Outside) deliver(
 	e *core.Entry, c script.OutsideCall, a callAnswer, salt uint64,
 ) *core.Failure {
-	if o.AllowsWaiting() { // from that feature level on, the command may use the room of its call
+	if o.AllowsWaiting() { // from core.LevelBounds on, the command may use the room of its call
 		o.BeginDeferred(o.Room(), o.Size())
 		defer o.EndDeferred()
 	}

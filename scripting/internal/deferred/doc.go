@@ -1,8 +1,7 @@
-// Package deferred owns the commands that run later than the command that asked for them: those of
-// timers, and those that get the answers of outside services. It decides which command runs, and
-// what follows if the command fails. Package effects stores the timers, and the machine runs each
-// command through an Executor. Nothing here reads a clock or sends a request: the leader proposes
-// @fire and @answer.
+// Package deferred owns the commands that run later: when a timer fires, or when an outside service
+// answers. It decides which command runs, and what follows if the command fails. Package effects
+// stores the timers, and the machine runs each command through an Executor. Nothing here reads a
+// clock or sends a request: the leader proposes @fire and @answer.
 //
 // This code decides replicated results. Old logs must replay unchanged.
 //

@@ -38,7 +38,7 @@ type Outside struct {
 	onOutbox  func()          // may be nil
 	onDrop    func(id string) // may be nil
 
-	deadline  atomic.Int64                             // that of firstDeadline when outbox was made
+	deadline  atomic.Int64                             // firstDeadline when outbox was made
 	onTimeout func(*script.OutsideCall, *core.Failure) // may be nil
 }
 
@@ -94,7 +94,8 @@ func (o *Outside) PublishOutbox() {
 	o.deadline.Store(deadline)
 	o.outboxSum = sum
 	o.outbox.Store(&now)
-	if o.onOutbox != nil && (was == nil || len(now.Loads)+len(was.Loads) > 0) {
+	staysEmpty := was != nil && len(now.Loads)+len(was.Loads) == 0
+	if o.onOutbox != nil && !staysEmpty {
 		o.onOutbox()
 	}
 }

@@ -12,14 +12,14 @@ import (
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// MaxFired is the number of timers, timeouts and answers that one entry runs.
+// MaxFired bounds the timers, timeouts and answers that one entry runs.
 const MaxFired = 1000
 
 // Executor runs a command of the script within an entry, and commits or rolls back. salt numbers
 // the commands of the entry from 1 to MaxFired, and gives each its own random numbers.
 type Executor func(e *core.Entry, call []byte, salt uint64) *core.Failure
 
-// Timers runs the commands of the timers that are due, and holds those that fail.
+// Timers runs the commands of the timers that are due, and holds a timer that fails.
 type Timers struct {
 	*current.State
 	outside *Outside

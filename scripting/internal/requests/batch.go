@@ -103,7 +103,8 @@ func (b *BatchRun) Run(
 			}
 		}
 		n++
-		if !b.batch.IsTransaction && (o.Wait != nil || steps <= 0 || len(b.outcomes) >= enoughResults) {
+		mayEndEarly := o.Wait != nil || steps <= 0 || len(b.outcomes) >= enoughResults
+		if mayEndEarly && !b.batch.IsTransaction {
 			break
 		}
 	}

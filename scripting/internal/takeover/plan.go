@@ -94,7 +94,7 @@ func NewTrial(running, next *installed.Script, old, s *script.Script) *Trial {
 	return &Trial{running: running, next: next, old: old, s: s}
 }
 
-// Interpreters returns those of the running script and of the next one.
+// Interpreters returns the interpreters of the running script and of the next script.
 func (t *Trial) Interpreters() (old, next *script.Script) { return t.old, t.s }
 
 // IsRollback reports whether the next script is an earlier version.

@@ -78,7 +78,7 @@ func PlanRollback(
 	}
 	t.back.call = call
 	t.bound, _ = st.BoundMigration(t.s) // s is dropped
-	if t.s.Has(script.Invariant) {      // else commands would wait for nothing
+	if t.s.Has(script.Invariant) {      // else there is nothing to compare
 		f := InvariantOf(t.old, st.Space.Live())
 		t.back.isBroken = f != nil && f.Code != script.Limit
 	}

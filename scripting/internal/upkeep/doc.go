@@ -1,11 +1,11 @@
 // Package upkeep owns the work that the machine itself does on rows: it expires, frees, sorts and
-// converts them, and writes those of commands that need no interpreter. Long work advances by one
-// step with each @fire; see Machine.fire in scripting/timers.go.
+// converts them, and writes the rows of commands that need no interpreter. Long work advances by
+// one step with each @fire; see Machine.fire in scripting/timers.go.
 //
 // This code decides replicated results, including how many rows a step takes. Old logs must replay
 // unchanged.
 //
-//	sweeper.go      Sweeper deletes expired rows, and those within deleted rows; read this first
+//	sweeper.go      Sweeper deletes expired rows, and the rows of deleted owners; read this first
 //	builder.go      Builder sorts the rows for a new index, before a push
 //	conversions.go  Builder.StepConversion converts and stores rows, after a push
 //	bulk.go         Bulk writes the rows of commands that only store; see scripting/store.go

@@ -1,9 +1,9 @@
-// Package views answers queries: those of the script, and all reserved ones. It owns View, a frozen
+// Package views answers the script's queries and the reserved queries. It owns View, a frozen
 // state with an interpreter, which runs beside the commands. A reserved query is a method of View,
 // and has a row in scripting/reserved_table.go.
 //
 // Machine.Query, which runs between commands, takes a View of the live state for reserved queries,
-// and runs those of the script by itself. The node answers @stats, @logs and @attempts; see
+// and runs the script's queries by itself. The node answers @stats, @logs and @attempts; see
 // View.LeaveToNode.
 //
 // This code decides no replicated result, so it may read the clock and the node's memory. No

@@ -34,8 +34,8 @@ var switchTests = map[string]struct {
 	"KeptNulls":       {late: "TestRewrittenRowKeepsItsNulls"},
 }
 
-// flipped returns two mutants for each switch of lua.Rules: on in the version before the one that
-// sets it, and off in that one. By default, a recorded log must notice each.
+// flipped returns two mutants for each switch of lua.Rules: on one version too early, and off in
+// its first version. By default, a recorded log must notice each.
 func flipped() (all []Mutant) {
 	for field := range reflect.TypeFor[lua.Rules]().Fields() {
 		name, since, tests := field.Name, firstVersionWith(field.Name), switchTests[field.Name]
