@@ -1,15 +1,18 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 // TestNodeEndsWhenItsDirectoryIsRemoved, or when only its log is.
@@ -32,6 +35,58 @@ func TestNodeEndsWhenItsDirectoryIsRemoved(t *testing.T) {
 			t.Errorf("without %q the node goes on", gone)
 		}
 		n.stop()
+	}
+}
+
+// vanishing is the host's file system, but the data directory is moved away during a write: after
+// the file has got its name, and before the directory is synced.
+type vanishing struct {
+	vfs.FS
+	dir     string
+	pattern string // of the file, relative to dir
+	isArmed atomic.Bool
+}
+
+func (v *vanishing) Space(dir string) (free, size uint64) { return vfs.SpaceOf(v.FS, dir) }
+
+func (v *vanishing) Rename(from, to string) error {
+	if err := v.FS.Rename(from, to); err != nil {
+		return err
+	}
+	if must(filepath.Match(filepath.Join(v.dir, v.pattern), to)) && v.isArmed.Swap(false) {
+		return os.Rename(v.dir, v.dir+".gone")
+	}
+	return nil
+}
+
+// TestRemovalDuringAWriteIsReportedAsSuch, whichever write fails first.
+func TestRemovalDuringAWriteIsReportedAsSuch(t *testing.T) {
+	snapshots := filepath.Join(nodedir.Snapshots(""), "*")
+	for _, pattern := range []string{nodedir.DigestsName, nodedir.RunsName, snapshots} {
+		disk := &vanishing{FS: vfs.OS(), dir: filepath.Join(t.TempDir(), "d"), pattern: pattern}
+		c := Config{ID: 1, Dir: disk.dir, StoreFS: disk}
+		if pattern == snapshots {
+			c.SnapshotEntries = 10
+		}
+		c.Listen, c.APIListen = "127.0.0.1:0", "127.0.0.1:0"
+		c.Tick, c.Heartbeat, c.Election = time.Millisecond, 5*time.Millisecond, 20*time.Millisecond
+		n := must(Start(t.Context(), c))
+		disk.isArmed.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		var err error
+		for err == nil {
+			_, err = n.Call(ctx, "incr", "n", 1)
+		}
+		select {
+		case <-n.Done():
+		case <-ctx.Done():
+			t.Errorf("%s: the node goes on", pattern)
+		}
+		cancel()
+		err = n.Close()
+		if !errors.Is(err, core.ErrCorrupt) || !strings.Contains(err.Error(), "was removed") {
+			t.Errorf("%s: got %v, want that the directory was removed", pattern, err)
+		}
 	}
 }
 

@@ -202,17 +202,6 @@ func (r *Records) save(next nodedir.Runs) error {
 	if err == nil {
 		err = errors.Join(r.mark(), allocateHeard(r))
 	}
-	return r.explained(err)
-}
-
-// explained replaces an error by that of removed files, if they were removed. The caller holds mu.
-func (r *Records) explained(err error) error {
-	if err == nil {
-		return nil
-	}
-	if gone := r.held.check(); errors.Is(gone, core.ErrCorrupt) {
-		return gone
-	}
 	return err
 }
 
@@ -252,7 +241,7 @@ func (r *Records) renew() error {
 func (r *Records) setOwner(owner nodedir.Identity) error {
 	err := r.held.check()
 	if err == nil {
-		err = r.explained(r.withRoom(func() error { return owner.Write(r.fs, r.dir) }))
+		err = r.withRoom(func() error { return owner.Write(r.fs, r.dir) })
 	}
 	if err != nil {
 		return err
@@ -288,6 +277,21 @@ func (r *Records) Present() error {
 		return err
 	}
 	return r.files.check()
+}
+
+// Explain returns the error with which the node ends. If files of Hold were removed, Explain puts a
+// core.ErrCorrupt that says so before err, because any write may fail before Present notices the
+// removal. Nil stays nil.
+func (r *Records) Explain(err error) error {
+	if _, isExplained := errors.AsType[removal](err); err == nil || isExplained {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if gone := r.held.check(); errors.Is(gone, core.ErrCorrupt) {
+		return errors.Join(gone, err)
+	}
+	return err
 }
 
 // Release closes the files of Hold.

@@ -44,7 +44,7 @@ func (r *Records) SaveReplicas(list []nodedir.Replica) error {
 	}
 	if err == nil {
 		write := func() error { return nodedir.Replicas{Replicas: list}.Write(r.fs, r.dir) }
-		err = r.explained(r.withRoom(write))
+		err = r.withRoom(write)
 	}
 	if err == nil {
 		r.replicas.Store(&list)

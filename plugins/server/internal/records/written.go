@@ -70,7 +70,7 @@ func (r *Records) forget(g core.GroupID) error {
 	if err == nil {
 		delete(r.named, g)
 	}
-	return r.explained(err)
+	return err
 }
 
 // mark creates the marks of the file that was just written. It returns only errors for which
