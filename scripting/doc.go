@@ -22,7 +22,7 @@
 //
 //	state               collections, the only state that a script keeps between calls
 //	value               the encoding of commands, results and stored values
-//	lua                 the interpreter of the current version of the language
+//	lua                 the interpreter of the language from version 6 on
 //	sandbox             the interpreter of version 5, which release 0.1 ran; frozen
 //	replay              tools that run logged calls again: explain, compare and undo
 //	internal/bundle     the text of scripts: their files, and errors by file and line
@@ -50,7 +50,7 @@
 //	call, err := scripting.EncodeCall("hit", "/home")
 //	entry := core.Entry{Position: core.Position{Term: 1, Index: 1}, Data: call}
 //	results, err := m.Apply(nil, []core.Entry{entry})
-//	query, err := scripting.EncodeCall("top", 10)
+//	query, err := scripting.EncodeCall("top")
 //	top, err := scripting.DecodeValue(m.Query(query).Value)
 //
 // The log of a machine that New made does not say in which version of the language its entries ran.

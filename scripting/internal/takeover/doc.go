@@ -1,8 +1,9 @@
 // Package takeover owns the rules by which one script replaces another: in a push, a rollback or an
 // upgrade of the language, and in their plans and trials. It keeps no state between calls, and
-// works on the state that it is given, which may be a copy. It only begins builds and conversions;
-// package upkeep carries them out. The commands @push and @rollback begin in
-// scripting/lifecycle.go.
+// works on the state that it is given, which may be a copy. It begins conversions, and says which
+// builds a script needs; package upkeep runs both in steps. TakeState sorts at once what the builds
+// have left. The commands @push and @rollback are in scripting/lifecycle.go, and
+// scripting/reserved.go passes their plans directly to this package.
 //
 // This code decides replicated results, including the reports of plans. Old logs must replay
 // unchanged. Package views calls it too, so that a query predicts what the command does.

@@ -1,6 +1,7 @@
 // Package upkeep owns the work that the machine itself does on rows: it expires, frees, sorts and
-// converts them, and writes the rows of commands that need no interpreter. Long work advances by
-// one step with each @fire; see Machine.fire in scripting/timers.go.
+// converts them, and writes the rows of commands that need no interpreter. All expired rows are
+// deleted before each entry. Each @fire frees some rows, and takes one step of a conversion or else
+// of a build; see Machine.fire in scripting/timers.go.
 //
 // This code decides replicated results, including how many rows a step takes. Old logs must replay
 // unchanged.

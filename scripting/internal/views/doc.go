@@ -2,9 +2,9 @@
 // state with an interpreter, which runs beside the commands. A reserved query is a method of View,
 // and has a row in scripting/reserved_table.go.
 //
-// Machine.Query, which runs between commands, takes a View of the live state for reserved queries,
-// and runs the script's queries by itself. The node answers @stats, @logs and @attempts; see
-// View.LeaveToNode.
+// Machine.Query, which runs between commands, runs the script's queries, @named and @route by
+// itself. For the other reserved queries it takes a View of the live state. The node answers
+// @stats, @logs and @attempts; see View.LeaveToNode.
 //
 // This code decides no replicated result, so it may read the clock and the node's memory. No
 // command may call it, and it writes only to copies of the state.
