@@ -7,6 +7,11 @@ var applications = []Mutant{
 		Old: "if s.key(at) < o.sorted {", New: "if o.sorted == beyond {",
 		Test: "TestBuildChangesNoOutcome", Package: behaviour,
 	}, {
+		Name: "an index sorts by its first field only", File: "scripting/state/fields.go",
+		Old:      "\t\tif more, ok := rankPlain(dst, scanField(val, name)); ok {",
+		New:      "rest = \"\"\nif more, ok := rankPlain(dst, scanField(val, name)); ok {",
+		Violates: "an index is sorted",
+	}, {
 		Name: "a row is renamed behind the cursor unconverted",
 		File: "scripting/internal/language/rows.go",
 		Old:  "val = s.current(f, number, script.Text(a), val)", New: "",
