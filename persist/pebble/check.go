@@ -68,7 +68,7 @@ func (s store) tableSizes() (map[string]int64, error) {
 	})
 	sizes := map[string]int64{}
 	for _, table := range slices.Concat(levels...) {
-		sizes[filepath.Join(s.tree.dir, table.FileNum.String()+".sst")] = int64(table.Size)
+		sizes[filepath.Join(s.tree.dir, table.FileNum.String()+tableSuffix)] = int64(table.Size)
 	}
 	return sizes, err
 }

@@ -89,14 +89,14 @@ func (s store) compactAll(pace func(int) error) error {
 // awaitRemoval waits until pebble has removed the tables that it no longer uses, which it does in
 // the background. A table that is being written counts as one until it is in use.
 func (s store) awaitRemoval(pace func(int) error) error {
-	left, err := s.tree.pathsOf(".sst")
+	left, err := s.tree.pathsOf(tableSuffix)
 	for deadline := time.Now().Add(removalTime); err == nil; {
 		var used map[string]int64
 		if used, err = s.tableSizes(); err != nil {
 			break
 		}
 		var present []string
-		present, err = s.tree.pathsOf(".sst")
+		present, err = s.tree.pathsOf(tableSuffix)
 		left = slices.DeleteFunc(left, func(path string) bool {
 			return used[path] > 0 || !slices.Contains(present, path)
 		})

@@ -13,11 +13,15 @@ import (
 
 	"github.com/cockroachdb/pebble/vfs"
 
+	"github.com/tidelock-raft/tidelock/core"
 	ours "github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 // errDisabled is returned by all files after disable was called.
 var errDisabled = errors.New("the store was abandoned")
+
+// errMissing is the damage that files.open reports.
+var errMissing = errors.New("the file or its directory is missing")
 
 // files adapts a file system to pebble's vfs.FS. All I/O of a store passes through it, so that it
 // can record disk errors and disable the store.
@@ -76,12 +80,19 @@ func (f *files) use(do func() error) error {
 	return err
 }
 
+// open opens or creates a file. If a table or the directory of a log is missing, the error is
+// damage and no fs.ErrNotExist. For that error pebble calls Fatalf in the middle of an operation,
+// after which other goroutines wait forever, or a mutex is unlocked twice.
 func (f *files) open(path string, open func(string) (ours.File, error)) (vfs.File, error) {
 	opened := &file{files: f, path: path}
 	err := f.use(func() (err error) {
 		opened.file, err = open(path)
 		return err
 	})
+	mustExist := filepath.Ext(path) == tableSuffix || filepath.Ext(path) == logSuffix
+	if mustExist && errors.Is(err, fs.ErrNotExist) {
+		return nil, &core.CorruptError{Path: path, Offset: -1, Err: errMissing}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,9 @@ import (
 	db "github.com/cockroachdb/pebble"
 )
 
+// tableSuffix ends the name of a table.
+const tableSuffix = ".sst"
+
 // tablePause is how long pebble waits before it tries again to write a table.
 const tablePause = 250 * time.Millisecond
 
@@ -63,7 +66,7 @@ func (g *tableGuard) reclaim() error {
 
 // covers reports whether writes to a file have to pass through write.
 func (g *tableGuard) covers(path string) bool {
-	return g != nil && g.isOn.Load() && filepath.Ext(path) == ".sst"
+	return g != nil && g.isOn.Load() && filepath.Ext(path) == tableSuffix
 }
 
 // write writes to a table. It measures the disk at the start, and after each quarter of a memtable.
