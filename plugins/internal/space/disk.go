@@ -110,6 +110,9 @@ func (d *Disk) Release() bool {
 // tend creates the ballast once there is room. For a store that cannot wait for space, it removes
 // the ballast in advance.
 func (d *Disk) tend(r capacity.Disk) error {
+	if r.Size == 0 { // the free space is unknown
+		return nil
+	}
 	forStore := d.forStore.Load()
 	if forStore > 0 && r.Free-d.held.Load() < r.Unit() {
 		d.Release()
@@ -117,7 +120,7 @@ func (d *Disk) tend(r capacity.Disk) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	want := 4*r.Unit() + forStore
-	if r.Size == 0 || d.held.Load() == want && d.hasStarter || r.Free < r.Reserve+want {
+	if d.held.Load() == want && d.hasStarter || r.Free < r.Reserve+want {
 		return nil
 	}
 	d.held.Store(0)

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/memory"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins/internal/capacity"
 )
 
 const mib = 1 << 20
@@ -97,6 +98,18 @@ func TestBallastIsUsedWhenNeededAndComesBack(t *testing.T) {
 	n.next(11 * mib)
 	if !isHeld() {
 		t.Error("the ballast has not come back")
+	}
+}
+
+// TestDiskThatCannotBeMeasuredIsNotFull, as when the data directory was moved away.
+func TestDiskThatCannotBeMeasuredIsNotFull(t *testing.T) {
+	d := newFakeNode(t).config.Disk
+	d.SetStoreReserve(mib)
+	if err := d.tend(capacity.Disk{}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := d.fs.Size(d.path(ballastName)); err != nil {
+		t.Errorf("the ballast was removed: %v", err)
 	}
 }
 
