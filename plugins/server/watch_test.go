@@ -80,7 +80,7 @@ func TestRemovalDuringAWriteIsReportedAsSuch(t *testing.T) {
 		select {
 		case <-n.Done():
 		case <-ctx.Done():
-			t.Errorf("%s: the node goes on", pattern)
+			t.Errorf("%s: the node goes on; the last call has failed with %v", pattern, err)
 		}
 		cancel()
 		err = n.Close()

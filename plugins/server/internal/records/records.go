@@ -279,17 +279,16 @@ func (r *Records) Present() error {
 	return r.files.check()
 }
 
-// Explain returns the error with which the node ends. If files of Hold were removed, Explain puts a
-// core.ErrCorrupt that says so before err, because any write may fail before Present notices the
-// removal. Nil stays nil.
+// Explain replaces the error with which the node ends by that of Present, if a file that Hold has
+// opened was removed. Any read or write may fail before Present is called. Nil stays nil.
 func (r *Records) Explain(err error) error {
-	if _, isExplained := errors.AsType[removal](err); err == nil || isExplained {
-		return err
+	if err == nil {
+		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if gone := r.held.check(); errors.Is(gone, core.ErrCorrupt) {
-		return errors.Join(gone, err)
+		return gone
 	}
 	return err
 }
