@@ -55,7 +55,7 @@ func (g *tableGuard) reclaim() error {
 	if !g.isOn.Load() || g.isFlushing.Load() {
 		return nil
 	}
-	if free, _ := t.space(t.dir); free >= memtableShare/2*t.memtableBytes {
+	if free, size := t.space(t.dir); size == 0 || free >= memtableShare/2*t.memtableBytes {
 		return nil
 	}
 	return t.run(func() error {
