@@ -80,9 +80,9 @@ func (f *files) use(do func() error) error {
 	return err
 }
 
-// open opens or creates a file. If a table or the directory of a log is missing, the error is
-// damage and no fs.ErrNotExist. For that error pebble calls Fatalf in the middle of an operation,
-// after which other goroutines wait forever, or a mutex is unlocked twice.
+// open opens or creates a file. For a table or a log, it returns a *core.CorruptError instead of
+// fs.ErrNotExist, on which pebble calls Fatalf in the middle of an operation. Other goroutines
+// would then wait forever, or a mutex would be unlocked twice.
 func (f *files) open(path string, open func(string) (ours.File, error)) (vfs.File, error) {
 	opened := &file{files: f, path: path}
 	err := f.use(func() (err error) {

@@ -207,9 +207,13 @@ func (t *tree) View(do func(keyed.View) error) error {
 	if err != nil {
 		return t.wrapError(err)
 	}
-	v := &view{i: i}
-	err = do(v)
-	if closing := i.Close(); closing != nil { // includes the error of the iterator
+	err = do(&view{i: i})
+	if failure := i.Error(); failure != nil {
+		err = t.wrapError(failure)
+	}
+	// Close may wait for pebble's mutex, which a failed write can leave locked. What do has read
+	// stays valid after such a failure.
+	if closing := t.run(i.Close); err == nil && t.failed() == nil {
 		return t.wrapError(closing)
 	}
 	return err
