@@ -73,3 +73,14 @@ func TestViewEndsAfterAWriteHasFailed(t *testing.T) {
 		t.Errorf("got %v, want an error for a missing directory", err)
 	}
 }
+
+// TestUnknownDiskSizeForcesNoFlush, which would need a new log in the missing directory.
+func TestUnknownDiskSizeForcesNoFlush(t *testing.T) {
+	s, isLost := openLosing(t, logSuffix, vfs.OpCreate, vfs.OpRename)
+	s.tree.space = func(string) (free, size uint64) { return 0, 0 }
+	s.tree.files.tables.isOn.Store(true)
+	isLost.Store(true)
+	if err := s.tree.files.tables.reclaim(); err != nil {
+		t.Errorf("got %v, want no flush", err)
+	}
+}
