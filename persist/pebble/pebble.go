@@ -211,8 +211,8 @@ func (t *tree) View(do func(keyed.View) error) error {
 	if failure := i.Error(); failure != nil {
 		err = t.wrapError(failure)
 	}
-	// Close may wait for pebble's mutex, which a failed write can leave locked. What do has read
-	// stays valid after such a failure.
+	// Close may wait for pebble's mutex, which a failed write can leave locked. The data that was
+	// read stays valid after such a failure.
 	if closing := t.run(i.Close); err == nil && t.failed() == nil {
 		return t.wrapError(closing)
 	}

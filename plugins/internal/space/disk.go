@@ -120,7 +120,9 @@ func (d *Disk) tend(r capacity.Disk) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	want := 4*r.Unit() + forStore
-	if d.held.Load() == want && d.hasStarter || r.Free < r.Reserve+want {
+	isComplete := d.held.Load() == want && d.hasStarter
+	lacksRoom := r.Free < r.Reserve+want
+	if isComplete || lacksRoom {
 		return nil
 	}
 	d.held.Store(0)

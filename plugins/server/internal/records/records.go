@@ -279,8 +279,9 @@ func (r *Records) Present() error {
 	return r.files.check()
 }
 
-// Explain replaces the error with which the node ends by that of Present, if a file that Hold has
-// opened was removed. Any read or write may fail before Present is called. Nil stays nil.
+// Explain takes the error with which the node ends, or nil. If a file that Hold has opened was
+// removed, Explain returns a core.ErrCorrupt that names the removal instead. Any read or write may
+// fail before Present notices the removal.
 func (r *Records) Explain(err error) error {
 	if err == nil {
 		return nil
