@@ -140,6 +140,12 @@ var consensus = []Mutant{
 		New:  "for n > 1 && r.memberships[n-1].index >= from && from == 0 {",
 		Test: "TestTranscripts/ConfigRollsBackWithLog", Package: "core/raft",
 	}, {
+		Name: "a change makes the quorum depend on a voter with amnesia",
+		File: "core/raft/replicate.go",
+		Old:  "if !r.canElect(next) {",
+		New:  "if false {",
+		Test: "TestNearStatesKeepTheRules/NoDiskIDs", Package: "core/raft",
+	}, {
 		Name: "half of the voters commit", File: "core/quorum/quorum.go",
 		Old: "return sorted[(len(m)-1)/2]",
 		New: "return sorted[len(m)/2]",
