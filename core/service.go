@@ -7,15 +7,19 @@ type ReadLevel uint8
 
 // The read levels.
 const (
-	Linearizable ReadLevel = 1 // reflects every command acknowledged before the query began
-	Stale        ReadLevel = 2 // reflects whatever this replica has applied
+	// Linearizable reflects the state at one instant during the query: every command acknowledged
+	// before it began, and everything that a query which had ended by then has seen.
+	Linearizable ReadLevel = 1
+	// Stale reflects whatever this replica has applied.
+	Stale ReadLevel = 2
 	// Lease is Linearizable without a message to the other nodes: the leader answers while they
 	// have promised not to elect another. This depends on the configured bound on clock drift.
 	// Without one, a query is answered as Linearizable.
 	Lease ReadLevel = 3
-	// Bounded reflects everything that the leader knew to be committed when this replica last heard
-	// from it, at most Request.MaxStale ago by this replica's clock. If that is not possible, a
-	// query is answered as Linearizable.
+	// Bounded reflects what a leader had committed when it sent a message that this replica has
+	// handled at most Request.MaxStale ago, by its own clock. On a leader, a quorum must have
+	// confirmed it within that time. Otherwise a query is answered as Linearizable. The state can be
+	// older than MaxStale: the message may have been delayed, or its sender replaced.
 	Bounded ReadLevel = 4
 )
 

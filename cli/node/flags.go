@@ -130,8 +130,7 @@ func timingFlags() []cli.Flag {
 		number("priority", 0, "",
 			"election priority `NUMBER`; leadership moves to the node with the lowest, 0 by default"),
 		number("clock-drift", 0, "no lease reads",
-			"maximum clock drift in `PPM`; enables lease reads, which need equal --tick and "+
-				"--election on all nodes"),
+			"maximum clock drift in `PPM`; enables lease reads, which need clocks that never stop"),
 		&cli.Uint64Flag{
 			Name: "seed", EnvVars: variable("seed"), DefaultText: "random",
 			Usage: "`NUMBER` that seeds all random choices",

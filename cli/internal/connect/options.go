@@ -134,11 +134,11 @@ func QueryFlags() []cli.Flag {
 	return append(MachineFlags(), program.Flags("consistency", &cli.StringFlag{
 		Name: "read", Value: "linearizable", EnvVars: []string{"RAFT_READ"},
 		Usage: "consistency `LEVEL`: linearizable (sees every acknowledged write), lease (the same " +
-			"while clocks stay within --clock-drift), bounded (at most --max-stale old) or stale (any " +
-			"state)",
+			"while clocks stay within --clock-drift), bounded (the node heard from a leader within " +
+			"--max-stale; the data may be older) or stale (any state)",
 	}, &cli.DurationFlag{
 		Name: "max-stale", Value: time.Second, EnvVars: []string{"RAFT_MAX_STALE"},
-		Usage: "with --read bounded, the maximum `TIME` since the node heard from the leader",
+		Usage: "with --read bounded, the maximum `TIME` since the node heard from a leader",
 	}, &cli.Uint64Flag{
 		Name: "at-least", EnvVars: []string{"RAFT_AT_LEAST"},
 		Usage: "wait until the node has applied this `INDEX`, such as that of a write",
