@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -30,11 +31,15 @@ type cluster struct {
 	dir string
 }
 
-// run shows what happens to the map while nodes crash and start again.
-func run(dir string, w io.Writer) error {
-	c := &cluster{dir: dir, network: network{
+func newCluster(dir string) *cluster {
+	return &cluster{dir: dir, network: network{
 		replicas: map[core.NodeID]*replica{}, random: rand.New(rand.NewPCG(1, 1)),
 	}}
+}
+
+// run shows what happens to the map while nodes crash and start again.
+func run(dir string, w io.Writer) error {
+	c := newCluster(dir)
 	if err := c.start(1, 2, 3); err != nil {
 		return err
 	}
@@ -71,8 +76,57 @@ func run(dir string, w io.Writer) error {
 		return err
 	}
 	fmt.Fprintln(w, "all were stopped:", c.replicas[3].state)
-	c.crash(1, 2, 3)
+	return c.showLostDisk(w)
+}
+
+// showLostDisk shows how node 3 gets its vote back after it has lost its disk.
+func (c *cluster) showLostDisk(w io.Writer) error {
+	if err := c.replaceDisk(3); err != nil {
+		return err
+	}
+	r := c.replicas[3]
+	fmt.Fprintln(w, "its disk is lost:", r.state, "votes:", r.hasVote(3))
+	// The leader sends the log, removes the old disk from the membership, and records the new one.
+	if err := c.await(func() bool { return r.hasVote(3) }); err != nil {
+		return err
+	}
+	fmt.Fprintln(w, "it has caught up:", r.state, "votes:", r.hasVote(3))
+
+	c.crash(1) // now every quorum needs the new disk
+	if err := c.set("size", "small"); err != nil {
+		return err
+	}
+	fmt.Fprintln(w, "without node 1:  ", r.state)
+	c.crash(2, 3)
 	return nil
+}
+
+// replaceDisk restarts a node on an empty directory.
+func (c *cluster) replaceDisk(id core.NodeID) error {
+	dir := c.replicas[id].storage.dir
+	c.crash(id)
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	return c.start(id)
+}
+
+// maxTicks limits the wait of await.
+const maxTicks = 1000
+
+var errTimeout = errors.New("embed: the cluster makes no progress")
+
+// await lets time pass until a condition holds, or returns errTimeout.
+func (c *cluster) await(isDone func() bool) error {
+	for range maxTicks {
+		if isDone() {
+			return nil
+		}
+		if err := c.tick(); err != nil {
+			return err
+		}
+	}
+	return errTimeout
 }
 
 func (c *cluster) crash(ids ...core.NodeID) {

@@ -13,7 +13,8 @@ type network struct {
 	replicas map[core.NodeID]*replica // those that are up
 	random   *rand.Rand
 	transit  []packet
-	failures int // snapshot transfers that are still to fail
+	failures int  // snapshot transfers that are still to fail
+	lossless bool // no other message is lost
 }
 
 // packet is a message and, for a MsgSnapshot, the body of the snapshot.
@@ -70,7 +71,7 @@ func (n *network) deliver(p packet) error {
 			from.raft.SnapshotFailed(p.To)
 		}
 		return nil
-	case n.random.IntN(20) == 0:
+	case !n.lossless && n.random.IntN(20) == 0:
 		return nil // lost; raft repeats what is needed
 	case p.Kind == core.MsgSnapshot:
 		// The body must be durable before raft hears of the snapshot.

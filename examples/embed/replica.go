@@ -28,12 +28,18 @@ func start(id core.NodeID, dir string, members core.Membership) (*replica, error
 	if err := r.restore(&s.state.Snapshot); err != nil {
 		return nil, err
 	}
-	r.raft, err = raft.New(raft.Config{ID: id, Group: 1}, s.state, s)
+	r.raft, err = raft.New(raft.Config{ID: id, Group: 1, Disk: s.disk}, s.state, s)
 	return r, err
 }
 
 // crash leaves only the files. Whatever was not synced may be lost.
 func (r *replica) crash() { _ = r.storage.log.Close() }
+
+// hasVote reports whether the replica has applied a membership in which its disk votes.
+func (r *replica) hasVote(id core.NodeID) bool {
+	member, _ := r.raft.MembershipAt(r.applied.Index).Find(id)
+	return member.Disk == r.storage.disk
+}
 
 // process carries out everything that raft requests. It is called after each event.
 func (r *replica) process(send func(core.Message)) error {
@@ -45,7 +51,7 @@ func (r *replica) process(send func(core.Message)) error {
 		}
 		// 2. Make the write durable, then report it.
 		if out.HasWrite {
-			if err := r.storage.write(out.Write); err != nil {
+			if err := r.storage.write(record{Update: &out.Write}); err != nil {
 				return err // the contents of the disk are unknown: the node must stop
 			}
 			r.raft.Wrote(out.Seq)

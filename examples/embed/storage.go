@@ -7,23 +7,34 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// storage keeps what must survive a crash. The file "log" holds each core.Update as one line of
-// JSON: hard state, entries, snapshots and compactions in the order in which raft requested them.
-// The body of each snapshot has its own file. A real program would also protect both with
-// checksums, sync the directory after it has created a file, and remove what is compacted.
+// storage keeps what must survive a crash. The file "log" holds each record as one line of
+// JSON: the disk ID, and then hard state, entries, snapshots and compactions in the order in which
+// raft requested them. The body of each snapshot has its own file. A real program would also
+// protect both with checksums, sync the directory after it has saved a body, and remove what is
+// compacted.
 //
 // It implements raft.Log.
 type storage struct {
 	dir     string
 	log     *os.File
+	disk    core.DiskID
 	state   core.State   // the result of all updates
 	entries []core.Entry // from state.Start.Index+1 on
+}
+
+// record is a line of the log: an update, or the disk ID. The ID is in the log, and not in a file
+// of its own, so that it cannot outlive the votes and entries that it stands for.
+type record struct {
+	*core.Update
+	Disk core.DiskID `json:",omitzero"`
 }
 
 // openStorage reads the log again. A crash may have cut off the last line: raft was not told that
@@ -38,11 +49,11 @@ func openStorage(dir string, members core.Membership) (*storage, error) {
 	}
 	data = data[:bytes.LastIndexByte(data, '\n')+1]
 	for line := range bytes.Lines(data) {
-		var u core.Update
-		if err := json.Unmarshal(line, &u); err != nil {
+		var r record
+		if err := json.Unmarshal(line, &r); err != nil {
 			return nil, fmt.Errorf("read log: %w", err)
 		}
-		s.update(u)
+		s.load(r)
 	}
 	if s.log, err = os.OpenFile(name, os.O_CREATE|os.O_WRONLY, 0o600); err != nil {
 		return nil, err
@@ -50,13 +61,37 @@ func openStorage(dir string, members core.Membership) (*storage, error) {
 	if err := s.log.Truncate(int64(len(data))); err != nil {
 		return nil, err
 	}
-	_, err = s.log.Seek(0, io.SeekEnd)
-	return s, err
+	if _, err := s.log.Seek(0, io.SeekEnd); err != nil {
+		return nil, err
+	}
+	if s.disk == 0 { // the log is new, or was written without an ID
+		if err := s.nameDisk(); err != nil {
+			return nil, fmt.Errorf("store disk ID: %w", err)
+		}
+	}
+	return s, nil
 }
 
-// write appends an update to the log and waits until it is durable.
-func (s *storage) write(u core.Update) error {
-	line, err := json.Marshal(u)
+// nameDisk draws the disk ID, and makes it durable together with the names of the log and its
+// directory. The ID is random, so that no later log of this node has it again.
+func (s *storage) nameDisk() error {
+	if err := errors.Join(syncDir(s.dir), syncDir(filepath.Dir(s.dir))); err != nil {
+		return err
+	}
+	return s.write(record{Disk: core.DiskID(1 + rand.Int64N(math.MaxInt64))})
+}
+
+func syncDir(name string) error {
+	dir, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// write appends a record to the log and waits until it is durable.
+func (s *storage) write(r record) error {
+	line, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
@@ -66,8 +101,18 @@ func (s *storage) write(u core.Update) error {
 	if err := s.log.Sync(); err != nil {
 		return err
 	}
-	s.update(u)
+	s.load(r)
 	return nil
+}
+
+// load applies a record to what storage keeps in memory.
+func (s *storage) load(r record) {
+	if r.Disk != 0 {
+		s.disk = r.Disk
+	}
+	if r.Update != nil {
+		s.update(*r.Update)
+	}
 }
 
 // update applies the parts of an update in the order that core.Update prescribes.
