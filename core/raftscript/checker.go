@@ -14,7 +14,8 @@ import (
 //   - Election Safety: at most one leader is elected in a term.
 //   - Leader Completeness: a new leader has all committed entries.
 //   - State Machine Safety: machines that have applied the same number of entries are equal.
-//   - A leader commits only entries that a quorum has on disk.
+//   - A leader was elected by a quorum of the disks whose votes count.
+//   - A leader commits only entries that a quorum has on disk, and only up to one of its own term.
 //   - A message is sent only after the state that it depends on is on disk.
 //   - The term and the commit index of a running node never decrease.
 //   - A confirmed read reflects everything that was committed when it was requested.
@@ -22,14 +23,23 @@ import (
 // Leader Append-Only and Log Matching are checked by raft.Check.
 type checker struct {
 	leaders   map[core.Term]core.NodeID
+	votes     map[vote][]core.DiskID        // the disks that have sent the vote
+	admitted  map[core.DiskID]bool          // by Cluster.Admit
 	committed []core.Position               // by index-1: the longest log known to be committed
 	digests   map[core.Index]uint64         // of the machine after the entry
 	reads     map[uint64]core.Index         // by token: the commit index at the request
 	progress  map[core.NodeID]core.Position // term and commit index of each running node
 }
 
+// vote is a granted vote.
+type vote struct {
+	term             core.Term
+	voter, candidate core.NodeID
+}
+
 func (k *checker) init() {
 	*k = checker{
+		votes: map[vote][]core.DiskID{}, admitted: map[core.DiskID]bool{},
 		leaders: map[core.Term]core.NodeID{}, digests: map[core.Index]uint64{},
 		reads: map[uint64]core.Index{}, progress: map[core.NodeID]core.Position{},
 	}
@@ -72,7 +82,7 @@ func (k *checker) commit(n *Node, lo, hi core.Index) error {
 				return fmt.Errorf("node %d committed %v, but only %d entries were committed before",
 					n.ID, at, len(k.committed))
 			}
-			if err := k.durable(n, at); err != nil {
+			if err := k.firstCommit(n, at); err != nil {
 				return err
 			}
 			k.committed = append(k.committed, at)
@@ -84,10 +94,14 @@ func (k *checker) commit(n *Node, lo, hi core.Index) error {
 	return nil
 }
 
-// durable checks that a quorum has the entry at p on disk. The first node to commit an entry is the
-// leader.
-func (k *checker) durable(n *Node, p core.Position) error {
+// firstCommit checks the commit of the entry at p by the first node, which is the leader. A quorum
+// must have the entry on disk, and the new commit index must be of the leader's term (Raft §5.4.2).
+func (k *checker) firstCommit(n *Node, p core.Position) error {
 	at := slices.IndexFunc(n.commits, func(c commitRecord) bool { return c.index >= p.Index })
+	if n.commits[at].index == p.Index && p.Term != n.Raft.Term() {
+		return fmt.Errorf("node %d in term %d committed %v by counting replicas",
+			n.ID, n.Raft.Term(), p)
+	}
 	members := n.commits[at].membership
 	voters := quorum.FromMembership(members)
 	if voters.Votes(func(id core.NodeID) (bool, bool) {
@@ -113,6 +127,29 @@ func (k *checker) leader(n *Node, term core.Term) error {
 			return fmt.Errorf("node %d leads in term %d without %v, which is committed",
 				n.ID, term, p)
 		}
+	}
+	return k.elected(n, term)
+}
+
+// elected checks that a quorum of the membership before a term has voted for its leader.
+func (k *checker) elected(n *Node, term core.Term) error {
+	before := n.log.last().Index
+	for t, _ := n.log.Term(before); t == term; t, _ = n.log.Term(before) {
+		before--
+	}
+	m := n.Raft.MembershipAt(before)
+	if quorum.FromMembership(m).Votes(func(id core.NodeID) (bool, bool) {
+		member, _ := m.Find(id)
+		counts := func(disk core.DiskID) bool {
+			isAdmitted := member.Disk == 0 && k.admitted[disk]
+			return !m.Placed || isAdmitted || disk != 0 && disk == member.Disk
+		}
+		if id == n.ID {
+			return counts(n.Disk()), true
+		}
+		return slices.ContainsFunc(k.votes[vote{term, id, n.ID}], counts), true
+	}) != quorum.Won {
+		return fmt.Errorf("node %d leads in term %d without the votes of a quorum of %v", n.ID, term, m)
 	}
 	return nil
 }
@@ -155,8 +192,14 @@ func (k *checker) restarted(n *Node) {
 // send checks that the state that m depends on is on disk: the term, except for pre-votes; a vote;
 // acknowledged entries, unless the node is in a later term by now.
 func (k *checker) send(n *Node, m core.Message) error {
+	if m.Kind == core.MsgVoteReply && !m.Reject {
+		v := vote{m.Term, n.ID, m.To}
+		k.votes[v] = append(k.votes[v], n.Disk())
+	}
 	hard, ok := n.disk.hard, true
 	switch {
+	case m.Kind == core.MsgAppend && m.Term == hard.Term:
+		return k.leader(n, m.Term) // a leader that only hands its log over does not report its role
 	case m.Kind == core.MsgPreVote, m.Kind == core.MsgPreVoteReply && !m.Reject:
 		return nil
 	case m.Term > hard.Term:

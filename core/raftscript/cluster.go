@@ -313,6 +313,7 @@ func (c *Cluster) NameDisk(n *Node) { n.config.Disk = core.DiskID(16*n.ID + 1) }
 
 // Admit calls raft.Raft.Admit on node n for the current disk of another node.
 func (c *Cluster) Admit(n, other *Node) error {
+	c.checker.admitted[other.config.Disk] = true
 	var err error
 	if broken := c.Step(n, func(r *raft.Raft) {
 		err = r.Admit(other.ID, other.config.Disk)
