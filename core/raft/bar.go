@@ -4,15 +4,16 @@ import "github.com/tidelock-raft/tidelock/core"
 
 // Bar sets whether this replica must not lead and, with apply, must not return entries to apply
 // either. It still votes, stores entries and acknowledges them. If it leads, it asks another voter
-// to take over and steps down.
+// to take over and steps down. If no voter can be elected without its log, it hands the log over,
+// and its Role is Candidate meanwhile.
 func (r *Raft) Bar(lead, apply bool) {
 	if r.err != nil {
 		return
 	}
-	r.barred, r.halted = lead, apply
-	if lead && r.role != Follower {
+	if lead && !r.barred && r.role != Follower {
 		r.stepDown()
 	}
+	r.barred, r.halted = lead, apply
 }
 
 // TakeBack reports that the machine will not apply the entries after i that Take has returned. Take

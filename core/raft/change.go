@@ -15,7 +15,7 @@ func (r *Raft) mayChangeMembership() bool {
 // Settled reports whether this replica is a leader that has committed an entry of its term, and no
 // membership change is in progress.
 func (r *Raft) Settled() bool {
-	return r.role == Leader && r.commit >= r.termStart && r.Concluded()
+	return r.leads() && r.commit >= r.termStart && r.Concluded()
 }
 
 // Concluded reports whether the newest membership is committed and not joint.
@@ -45,8 +45,8 @@ func (r *Raft) Removed() bool { return r.removed }
 
 // Retire tells this replica of a removal that its log need not show: one that it heard of before a
 // restart, or that of its node from the cluster. It still votes and stores entries, but hands over
-// its leadership and never campaigns again. The only voter commits its log first: no other replica
-// can replace those entries, and nobody else would apply them for a last backup.
+// its leadership and never leads again. The only voter commits its log first: no other replica can
+// replace those entries, and nobody else would apply them for a last backup.
 func (r *Raft) Retire() {
 	if r.err == nil && !r.removed {
 		if r.isSoleVoter() {
@@ -165,7 +165,7 @@ func (r *Raft) stepDownIfRemoved() {
 		return
 	}
 	r.stepDown()
-	r.removed = r.membership().Gone(r.config.ID)
+	r.removed = r.removed || r.membership().Gone(r.config.ID)
 }
 
 // notifyRemoved tells removed nodes of their removal when it is committed. Only removals after
@@ -203,7 +203,7 @@ func (r *Raft) answerRemoved(m core.Message) {
 	}
 }
 
-// handleRemoved learns that this replica was removed. It never campaigns again.
+// handleRemoved learns that this replica was removed. It never leads again.
 func (r *Raft) handleRemoved() {
 	if r.role == Leader || r.removed {
 		return // a leader learns it from its own log

@@ -96,7 +96,8 @@ func (r *Raft) checkLeader() string {
 		return ""
 	}
 	term, err := r.log.term(max(r.termStart, r.log.start.Index))
-	if r.leader != r.config.ID || err != nil || term != r.term {
+	namesOther := r.leader != 0 && !r.leads()
+	if namesOther || err != nil || term != r.term {
 		return fmt.Sprintf("leader %d, first entry %d of term %d (%v), want term %d",
 			r.leader, r.termStart, term, err, r.term)
 	}

@@ -27,7 +27,8 @@ type Config struct {
 	Group core.GroupID // the group it belongs to; required
 
 	// ElectionTicks is the minimum election timeout in ticks. Each timeout is drawn at random from
-	// [ElectionTicks, 2*ElectionTicks) (Raft §5.2). Default 10.
+	// [ElectionTicks, 2*ElectionTicks) (Raft §5.2), and doubles with each election that ends without
+	// a leader, up to 16 times. Default 10.
 	ElectionTicks int
 	// HeartbeatTicks is the interval between a leader's heartbeats in ticks, less than
 	// ElectionTicks. Default 1.

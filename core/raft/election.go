@@ -17,15 +17,16 @@ func (r *Raft) Campaign() {
 }
 
 // mayCampaign reports whether this replica may start an election. It must not if
-//   - it is barred or was removed;
+//   - it is barred or was removed, unless its log blocks the election of a voter;
 //   - its log is empty in a group that has committed entries;
 //   - the current term is not durable yet: a replica with a hanging disk would otherwise raise the
 //     term with every timeout;
 //   - it is not a voter in any membership since the last committed one. An uncommitted membership
 //     without it may exist only in its own log (thesis §4.2.2).
 func (r *Raft) mayCampaign() bool {
-	if r.barred || r.removed || r.bootstrapsAgain(r.log.last) ||
-		r.durableHard.Term != r.term || r.term >= maxTerm {
+	isExcluded := r.mustNotLead() && r.blockingTicks == 0
+	if isExcluded || r.bootstrapsAgain(r.log.last) || r.durableHard.Term != r.term ||
+		r.term >= maxTerm {
 		return false
 	}
 	for n := len(r.memberships) - 1; n >= 0; n-- {
@@ -81,9 +82,8 @@ func (r *Raft) becomeCandidate(force bool) {
 	r.resetElectionTimer()
 	r.failAllReads()
 	r.role, r.leader = Candidate, 0
-	r.term, r.votedFor, r.answeredRound, r.amnesia = r.term+1, r.config.ID, 0, false
-	r.differs = false
-	r.staged.hardChanged = true
+	r.beginTerm(r.term + 1)
+	r.votedFor, r.amnesia = r.config.ID, false
 	r.resetVotes()
 	r.requestVotes(core.Message{Kind: core.MsgVote, Force: force})
 }
@@ -220,6 +220,7 @@ func (r *Raft) handlePreVote(m core.Message) {
 		r.replyToCandidate(m, core.Message{Kind: core.MsgPreVoteReply, Term: m.Term})
 		return
 	}
+	r.noteRefusal(&m)
 	r.replyToCandidate(m, core.Message{Kind: core.MsgPreVoteReply, Reject: true})
 }
 
@@ -271,7 +272,10 @@ func (r *Raft) becomeLeader() {
 		}
 		wall = last.Time
 	}
-	r.role, r.leader, r.lastTime = Leader, r.config.ID, wall
+	r.role, r.leader, r.lastTime, r.blockingTicks = Leader, r.config.ID, wall, 0
+	if r.mustNotLead() {
+		r.leader, r.blockingTicks = 0, r.interimPatience()
+	}
 	r.electionElapsed, r.heartbeatElapsed, r.round = 0, 0, 1
 	r.transfer, r.catchUpIndex, r.quorumChecked = transfer{}, r.log.last.Index, false
 	r.uncommitted.clear()

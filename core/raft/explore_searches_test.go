@@ -75,6 +75,11 @@ var searches = []search{
 		quick:  searchSize{states: 100_000, depth: 3},
 		slow:   searchSize{states: 100_000, depth: 3},
 	}, {
+		name: "Bar", origin: formedByTwo, mustHeal: true,
+		causes: causeLimits{evTimeout: unlimited, evCommand: 1, evBar: 1},
+		quick:  searchSize{states: 30_000, depth: 2},
+		slow:   searchSize{states: 300_000, depth: 2},
+	}, {
 		name: "NewGroup", origin: unformed, mustHeal: true,
 		causes: causeLimits{evTimeout: unlimited, evRestart: unlimited, evLoseDisk: 1},
 		quick:  searchSize{states: 10_000, depth: 1},

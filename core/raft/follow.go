@@ -15,7 +15,7 @@ func (r *Raft) recordLeader(m *core.Message) bool {
 	}
 	r.becomeFollower(r.term, m.From)
 	r.learnHistory(m.History())
-	r.admitted = nil
+	r.admitted, r.leaderlessTerms, r.blockingTicks = nil, 0, 0
 	r.electionElapsed, r.sinceLeader, r.timerReset = 0, 0, true
 	return true
 }
@@ -162,7 +162,7 @@ const ineligible = math.MaxUint64
 
 // announcedPriority returns the priority to send to the leader.
 func (r *Raft) announcedPriority() uint64 {
-	if r.barred || r.removed {
+	if r.mustNotLead() {
 		return ineligible
 	}
 	return r.priority()

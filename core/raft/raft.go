@@ -24,7 +24,8 @@ type Raft struct {
 	timerReset       bool // electionElapsed was reset since the last Take
 	ticks            int  // since the start, modulo HeartbeatTicks
 	sinceLeader      int  // ticks since a leader was heard, at most ElectionTicks: see inLease
-	electionTimeout  int  // a follower or candidate campaigns when electionElapsed reaches it
+	electionTimeout  int  // drawn at random: see timeoutTicks
+	leaderlessTerms  int  // begun since it heard a leader or committed as one: see timeoutTicks
 	heartbeatElapsed int  // leader: ticks since the last heartbeat
 
 	log       raftLog
@@ -49,6 +50,7 @@ type Raft struct {
 	peers        []peer
 	admitted     []admission // by Admit, since a leader was last heard
 
+	blockingTicks int        // ticks for which its log is known to block a voter: see interim.go
 	removed       bool       // the group has permanently removed this replica
 	transfer      transfer   // leader: the leadership transfer in progress
 	catchUpIndex  core.Index // leader: a learner whose log reaches this index has caught up
@@ -160,6 +162,7 @@ func (r *Raft) Tick() {
 	r.ticks = (r.ticks + 1) % r.config.HeartbeatTicks
 	r.yielding = max(r.yielding-1, 0)
 	r.staying = max(r.staying-1, 0)
+	r.blockingTicks = max(r.blockingTicks-1, 0)
 	if !r.timerReset { // a tick may have been due before the reset
 		r.electionElapsed++
 		r.sinceLeader = min(r.sinceLeader+1, r.config.ElectionTicks)
@@ -170,7 +173,10 @@ func (r *Raft) Tick() {
 	}
 	r.tickReads()
 	r.tickBootstrap()
-	if r.electionElapsed >= r.electionTimeout {
+	if r.role == Candidate && r.durableHard.Term != r.term {
+		r.electionElapsed = 0 // its requests have not been sent yet
+	}
+	if r.electionElapsed >= r.timeoutTicks() {
 		r.handleElectionTimeout()
 	}
 }
@@ -284,8 +290,7 @@ func (r *Raft) becomeFollower(term core.Term, leader core.NodeID) {
 		r.failAllReads()
 	}
 	if term != r.term {
-		r.term, r.votedFor, r.answeredRound, r.differs = term, 0, 0, false
-		r.staged.hardChanged = true
+		r.beginTerm(term)
 	}
 	if r.role != Follower {
 		r.resetElectionTimer()
@@ -296,6 +301,27 @@ func (r *Raft) becomeFollower(term core.Term, leader core.NodeID) {
 		}
 	}
 	r.role, r.leader = Follower, leader
+}
+
+// beginTerm enters a later term, in which this replica has not voted yet.
+func (r *Raft) beginTerm(term core.Term) {
+	r.term, r.votedFor, r.answeredRound, r.differs = term, 0, 0, false
+	r.leaderlessTerms = min(r.leaderlessTerms+1, maxLeaderlessTerms)
+	r.staged.hardChanged = true
+}
+
+// maxLeaderlessTerms limits the back-off of elections to 16 times the timeout.
+const maxLeaderlessTerms = 5
+
+// timeoutTicks returns the electionElapsed at which this replica campaigns. Each term that has
+// ended without a leader doubles it, until it is long enough for slow disks and links. The voters
+// count the same terms, so priorities keep their order. A pre-vote is repeated without back-off,
+// because late answers to it still count.
+func (r *Raft) timeoutTicks() int {
+	if r.role == PreCandidate {
+		return r.electionTimeout
+	}
+	return r.electionTimeout << max(r.leaderlessTerms-1, 0)
 }
 
 // resetElectionTimer draws a new random election timeout, which makes split votes rare (Raft §5.2).
@@ -321,7 +347,12 @@ func (r *Raft) hardState() core.HardState {
 }
 
 // Role returns the role of this replica.
-func (r *Raft) Role() Role { return r.role }
+func (r *Raft) Role() Role {
+	if r.isInterim() {
+		return Candidate
+	}
+	return r.role
+}
 
 // LastIndex returns the index of the newest entry in the log.
 func (r *Raft) LastIndex() core.Index { return r.log.last.Index }

@@ -1,15 +1,12 @@
 package raft_test
 
 import (
-	"flag"
 	"slices"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/raftscript"
 )
-
-var placesSeed = flag.Uint64("places-seed", 0, "run only this random cluster whose disks get lost")
 
 // named reports whether any node has a disk ID.
 func (w *world) named() bool {
@@ -104,24 +101,18 @@ func upgrade(w *world) error {
 func TestRandomUpgrades(t *testing.T) {
 	placed := 0
 	seeds := []uint64{
+		2126,  // an interim leader gave up before its successor had synced the term
 		12495, // a replica with an empty log forgot that it had voted
 		23342, // a voter without a disk was counted among the remaining ones
 	}
-	for seed := range *randomSeeds / 8 {
-		seeds = append(seeds, seed+1)
-	}
-	for _, seed := range seeds {
-		if err := runWorld(seed, 0, func(string, ...any) {}, func(w *world) error {
-			if w.placed() {
-				placed++
-				return loseDisks(w)
-			}
-			return upgrade(w)
-		}); err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
+	runWorlds(t, *randomSeeds/8, seeds, 0, func(w *world) error {
+		if w.placed() {
+			placed++
+			return loseDisks(w)
 		}
-	}
-	if placed == 0 {
+		return upgrade(w)
+	})
+	if placed == 0 && *randomSeed == 0 {
 		t.Error("no group was upgraded")
 	}
 }
@@ -129,15 +120,6 @@ func TestRandomUpgrades(t *testing.T) {
 // TestRandomDisksGetLost tests groups with placed memberships that lose one disk after the other,
 // as long as a majority of the places remains.
 func TestRandomDisksGetLost(t *testing.T) {
-	if *placesSeed != 0 {
-		if err := runWorld(*placesSeed, 1, t.Logf, loseDisks); err != nil {
-			t.Error(err)
-		}
-		return
-	}
-	for seed := uint64(1); seed <= *randomSeeds*2/3; seed++ {
-		if err := runWorld(seed, 1, func(string, ...any) {}, loseDisks); err != nil {
-			t.Fatalf("%v\nsee it with: go test ./core/raft -run GetLost -v -places-seed %d", err, seed)
-		}
-	}
+	kept := []uint64{4119} // an interim leader gave up before the reply of its successor arrived
+	runWorlds(t, *randomSeeds*2/3, kept, 1, loseDisks)
 }

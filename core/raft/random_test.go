@@ -14,6 +14,7 @@ import (
 
 var (
 	randomSeeds = flag.Uint64("seeds", 2000, "how many random clusters to draw; slow kinds draw fewer")
+	firstSeed   = flag.Uint64("first", 1, "the seed of the first random cluster")
 	randomSeed  = flag.Uint64("seed", 0, "run only this random cluster, and print what happens")
 )
 
@@ -34,13 +35,14 @@ type world struct {
 	up     map[core.NodeID]bool
 	token  uint64
 	value  int
+	print  func(string, ...any)
 	faults struct{ drop, double, reorder, crash, cut float64 } // probabilities for each event
 }
 
 // newWorld draws the size of a cluster, its limits and the probabilities of faults. If disk is not
 // zero, the nodes have disk IDs, and the group starts with a placed membership.
 func newWorld(seed uint64, disk core.DiskID, print func(string, ...any)) (*world, error) {
-	w := &world{rand: rand.New(rand.NewPCG(seed, 1)), up: map[core.NodeID]bool{}}
+	w := &world{rand: rand.New(rand.NewPCG(seed, 1)), up: map[core.NodeID]bool{}, print: print}
 	var m core.Membership
 	voters := 1 + w.rand.IntN(5)
 	for id := range voters + w.rand.IntN(2) {
@@ -221,8 +223,8 @@ func (w *world) propose(n *raftscript.Node) error {
 	return w.Propose(n, core.EntryCommand, data...)
 }
 
-// heal ends all faults.
-func (w *world) heal() error {
+// revive restores all links, starts all nodes and lifts their bars.
+func (w *world) revive() error {
 	for _, n := range w.nodes {
 		for _, other := range w.nodes {
 			w.Cut(n.ID, other.ID, false)
@@ -236,6 +238,19 @@ func (w *world) heal() error {
 		if err := w.Restart(n); err != nil {
 			return err
 		}
+		if err := w.Step(n, func(r *raft.Raft) { r.Bar(false, false) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// heal ends all faults.
+func (w *world) heal() error {
+	if err := w.revive(); err != nil {
+		return err
+	}
+	for _, n := range w.nodes {
 		n.Auto(true, true)
 		for more := true; more; {
 			var err error
@@ -326,12 +341,33 @@ func runWorld(
 			return err
 		}
 	}
-	for _, n := range w.nodes {
-		if err := w.Step(n, func(r *raft.Raft) { r.Bar(false, false) }); err != nil {
-			return err
-		}
+	if err := w.outlast(); err != nil {
+		return err
 	}
 	return w.live()
+}
+
+// runWorlds calls runWorld with the kept seeds and with count others, or only with that of -seed.
+func runWorlds(
+	t *testing.T, count uint64, kept []uint64, disk core.DiskID, meddle func(*world) error,
+) {
+	seeds, print := slices.Clone(kept), func(string, ...any) {}
+	for i := range count {
+		seeds = append(seeds, *firstSeed+i)
+	}
+	if *randomSeed != 0 {
+		seeds, print = []uint64{*randomSeed}, t.Logf
+	}
+	const mostFailures = 10
+	failures := 0
+	for _, seed := range seeds {
+		if err := runWorld(seed, disk, print, meddle); err != nil {
+			t.Errorf("%v\nsee it with: go test ./core/raft -run %s -v -seed %d", err, t.Name(), seed)
+			if failures++; failures == mostFailures {
+				return
+			}
+		}
+	}
 }
 
 // quarantine sometimes bars a node, or restores its machine from a snapshot.
@@ -351,30 +387,9 @@ func quarantine(w *world) error {
 // TestRandomQuarantinesKeepThePromises adds nodes that must not lead or apply entries, and machines
 // that are restored from a snapshot of the leader.
 func TestRandomQuarantinesKeepThePromises(t *testing.T) {
-	for seed := uint64(1); seed <= *randomSeeds/3; seed++ {
-		if err := runWorld(seed, 0, func(string, ...any) {}, quarantine); err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
-		}
-	}
+	runWorlds(t, *randomSeeds/3, nil, 0, quarantine)
 }
 
 func TestRandomClustersKeepThePromises(t *testing.T) {
-	if *randomSeed != 0 {
-		if err := runWorld(*randomSeed, 0, t.Logf, nil); err != nil {
-			t.Error(err)
-		}
-		return
-	}
-	silent := func(string, ...any) {}
-	run := func(seed uint64) {
-		if err := runWorld(seed, 0, silent, nil); err != nil {
-			t.Fatalf("%v\nsee it with: go test ./core/raft -run Random -v -seed %d", err, seed)
-		}
-	}
-	for _, seed := range onceFailed {
-		run(seed)
-	}
-	for seed := uint64(1); seed <= *randomSeeds; seed++ {
-		run(seed)
-	}
+	runWorlds(t, *randomSeeds, onceFailed, 0, nil)
 }

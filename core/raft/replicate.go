@@ -30,7 +30,7 @@ func (r *Raft) Propose(entries []core.Entry) error {
 	if r.err != nil {
 		return r.err
 	}
-	if r.role != Leader {
+	if !r.leads() {
 		return &core.NotLeaderError{Leader: r.leader}
 	}
 	bytes, most := 0, max(r.config.MaxMessageBytes, r.config.MaxEntryBytes)
@@ -106,9 +106,9 @@ func (r *Raft) append(entries []core.Entry) {
 	r.adoptMemberships(entries)
 }
 
-// tickLeader schedules heartbeats, and makes the leader step down if no quorum has answered within
-// an election timeout (thesis §6.2). Heartbeats are scheduled by ticks since the start of the
-// replica, not since the election, so that all groups of a node send theirs in the same tick.
+// tickLeader schedules heartbeats, and checks the quorum once in each election timeout. Heartbeats
+// are scheduled by ticks since the start of the replica, not since the election, so that all groups
+// of a node send theirs in the same tick.
 func (r *Raft) tickLeader() {
 	r.reads.askAll = true
 	r.commitDue = true
@@ -122,17 +122,24 @@ func (r *Raft) tickLeader() {
 	}
 	r.tickTransfer()
 	r.tickSlowDisk()
-	if r.electionElapsed < r.config.ElectionTicks {
-		return
+	if r.electionElapsed >= r.config.ElectionTicks {
+		r.checkQuorum()
 	}
-	r.electionElapsed = 0
+}
+
+// checkQuorum makes the leader step down if no quorum has answered since the last check (thesis
+// §6.2). Until its first commit, it waits as long as its election may have: see timeoutTicks.
+func (r *Raft) checkQuorum() {
 	if r.voters.Votes(func(id core.NodeID) (bool, bool) {
 		p := r.peer(id)
 		return p.counts && (id == r.config.ID || p.active), true
 	}) != quorum.Won {
-		r.becomeFollower(r.term, 0)
+		if r.electionElapsed >= r.config.ElectionTicks<<r.leaderlessTerms {
+			r.becomeFollower(r.term, 0)
+		}
 		return
 	}
+	r.electionElapsed = 0
 	for i := range r.peers {
 		p := &r.peers[i]
 		p.current, p.activeBefore, p.active = p.active && p.match >= r.catchUpIndex, p.active, false
@@ -159,6 +166,7 @@ func (r *Raft) takeLeader() {
 	r.commitDue = r.commitDue && r.Writing()
 	r.sendTimeoutNow()
 	r.stepDownIfRemoved()
+	r.finishInterim()
 }
 
 // replicateTo sends entries to a peer, as far as its state and the limits allow. Otherwise it sends
@@ -376,7 +384,7 @@ func (r *Raft) advanceCommit() {
 		return
 	}
 	before := r.commit
-	r.commit = reached
+	r.commit, r.leaderlessTerms = reached, 0
 	r.uncommitted.release(reached)
 	r.notifyRemoved(before)
 }

@@ -39,7 +39,7 @@ func (r *Raft) AlignHeartbeats(ticks int) { r.ticks = ticks % r.config.Heartbeat
 func (r *Raft) QuietTicks() int {
 	switch {
 	case r.role == Follower:
-		return max(r.electionTimeout-r.electionElapsed-1, 0)
+		return max(r.timeoutTicks()-r.electionElapsed-1, 0)
 	case r.role == Leader && r.reads.waiting.Len() == 0 && !r.transfer.blocksProposals():
 		return r.config.HeartbeatTicks - r.ticks - 1
 	}

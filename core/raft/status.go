@@ -98,13 +98,13 @@ type Status struct {
 func (r *Raft) Status() Status {
 	s := Status{
 		ID: r.config.ID, Group: r.config.Group,
-		Role: r.role, Term: r.term, Vote: r.votedFor, Leader: r.leader,
+		Role: r.Role(), Term: r.term, Vote: r.votedFor, Leader: r.leader,
 		Commit: r.commit, Applied: r.applied,
 		First: r.log.start.Index + 1, Last: r.log.last.Index, Durable: r.log.durable,
 		Snapshot: r.snapshot.Index,
 		Removed:  r.removed, Transfer: r.transfer.to,
-		Counted:     r.role == Leader && (r.quorumChecked || r.isForming() && len(r.peers) == 1),
-		ReadyToRead: r.role == Leader && r.commit >= r.termStart,
+		Counted:     r.leads() && (r.quorumChecked || r.isForming() && len(r.peers) == 1),
+		ReadyToRead: r.leads() && r.commit >= r.termStart,
 		Uncommitted: r.uncommitted.bytes,
 		Membership:  r.membership(), Settled: r.Settled(),
 	}

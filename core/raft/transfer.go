@@ -39,7 +39,7 @@ func (r *Raft) Transfer(to core.NodeID) error {
 	switch {
 	case r.err != nil:
 		return r.err
-	case r.role != Leader:
+	case !r.leads():
 		return &core.NotLeaderError{Leader: r.leader}
 	case to == 0:
 		p := r.transferTarget()

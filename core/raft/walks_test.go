@@ -191,7 +191,7 @@ func (x *walker) goesOn() error {
 				}
 			}
 		}
-		for range 10 {
+		for range 100 { // two ticks leave few different timeouts, so votes are often split
 			if _, err := x.wait(); err != nil {
 				return err
 			}

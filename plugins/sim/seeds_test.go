@@ -122,6 +122,7 @@ func runRange(t *testing.T, seed uint64) {
 			drawn = drawTimers(next, Options{})
 		}
 		o := runSeed(t, drawn, *once, &total)
+		outlast(t, drawn)
 		next = drawn.Seed + 1
 		virtual += seconds(o.Report.Virtual)
 		events += o.Report.Events

@@ -1,0 +1,49 @@
+package raft
+
+import "github.com/tidelock-raft/tidelock/core"
+
+// A voter that must not lead may have the longest log, and then refuses its vote to all that may.
+// So after such a refusal it campaigns itself. If it wins, it is an interim leader: it replicates
+// its log, and steps down as soon as a voter that may lead has the whole log.
+//
+// To the other replicas an interim leader is an ordinary one, so safety is not affected. To its
+// caller it remains a candidate that knows no leader: it takes neither proposals nor reads.
+
+// mustNotLead reports whether this replica is barred or was removed.
+func (r *Raft) mustNotLead() bool { return r.barred || r.removed }
+
+// isInterim reports whether this replica is an interim leader.
+func (r *Raft) isInterim() bool { return r.role == Leader && r.leader == 0 }
+
+// leads reports whether this replica is a leader that serves its caller.
+func (r *Raft) leads() bool { return r.leader == r.config.ID }
+
+// interimPatience is how long an interim leader waits for a successor to answer, in ticks. A voter
+// answers only once it has synced the term, so the wait is as long as the longest election.
+func (r *Raft) interimPatience() int { return r.config.ElectionTicks << maxLeaderlessTerms }
+
+// noteRefusal records if the refused pre-vote m is from a voter with a shorter log.
+func (r *Raft) noteRefusal(m *core.Message) {
+	p := r.peer(m.From)
+	isVoter := p != nil && p.member.Role&core.Voter != 0
+	if isVoter && m.Log.Before(r.log.last) && r.voteCounts(r.membership(), p.member, m.Candidate()) {
+		r.blockingTicks = r.interimPatience()
+	}
+}
+
+// finishInterim makes an interim leader step down once its successor has the whole log. If the
+// request to take over is lost, the successor can win an ordinary election. Without a successor, it
+// steps down when its patience ends, or to campaign again when it may lead itself.
+func (r *Raft) finishInterim() {
+	if !r.isInterim() {
+		return
+	}
+	isDone := r.blockingTicks == 0 || !r.mustNotLead()
+	if next := r.transferTarget(); next != nil {
+		isDone = next.match == r.log.last.Index
+	}
+	if isDone {
+		r.blockingTicks = 0
+		r.stepDown()
+	}
+}
