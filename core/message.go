@@ -9,8 +9,8 @@ import (
 type MessageKind uint8
 
 // The kinds of message. Each comment names the fields that the kind uses, apart from Group, From,
-// To and Term, and from those of History, Disk, FeatureLevel and Wall, which earlier versions leave
-// zero and ignore.
+// To and Term, and from those of History, Disk, FeatureLevel, Wall and Promise, which earlier
+// versions leave zero and ignore.
 const (
 	// MsgPreVote asks whether the receiver would vote for the sender (thesis §9.6): Log (last
 	// position of the candidate), Data (the address of the candidate, in case the receiver does not
@@ -149,7 +149,9 @@ func (m Message) String() string {
 	if m.Log != (Position{}) {
 		fmt.Fprintf(&b, " log=%v", m.Log)
 	}
-	if m.Hint != (Position{}) {
+	if promise, isStated := m.Promise(); promise > 0 {
+		fmt.Fprintf(&b, " promise=%d", promise)
+	} else if !isStated && m.Hint != (Position{}) {
 		fmt.Fprintf(&b, " hint=%v", m.Hint)
 	}
 	if d := m.Disk(); d != 0 {

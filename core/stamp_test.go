@@ -36,3 +36,25 @@ func TestMessagesNameHistoryAndDisk(t *testing.T) {
 		t.Errorf("%d kinds name both, want 5", named)
 	}
 }
+
+func TestOnlyAcknowledgementsStateAPromise(t *testing.T) {
+	for _, promise := range []uint64{0, 490e6} {
+		for kind := core.MsgPreVote; kind.Valid(); kind++ {
+			for _, reject := range []bool{false, true} {
+				m := core.Message{Kind: kind, Reject: reject}
+				if _, isStated := m.Promise(); isStated {
+					t.Errorf("%v of an earlier version states a promise", m)
+				}
+				m.SetPromise(promise)
+				got, isStated := m.Promise()
+				if kind == core.MsgAppendReply && !reject {
+					if !isStated || got != promise {
+						t.Errorf("%v: got %d, %v, want %d", m, got, isStated, promise)
+					}
+				} else if isStated || m.Hint != (core.Position{}) {
+					t.Errorf("%v has changed", m)
+				}
+			}
+		}
+	}
+}

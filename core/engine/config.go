@@ -87,9 +87,8 @@ type Config struct {
 	KeepDigests bool
 
 	// ClockDriftPPM promises that the monotonic clocks of all nodes run at most this many parts per
-	// million faster or slower than true time. All nodes must then have the same Tick and
-	// Raft.ElectionTicks, and a leader answers Lease queries locally. Default 0: no promise, and no
-	// leases.
+	// million faster or slower than true time. A leader then answers Lease queries locally, while a
+	// quorum promises a lease as long as its own: see raft.Config.Promise. Default 0: no leases.
 	ClockDriftPPM int
 
 	// MaxCommandBytes bounds the data of one command. Default 2 MiB minus 1 KiB, or what fits a
@@ -158,6 +157,14 @@ func (c Config) withDefaults() Config {
 	c.MaxForwards = cmp.Or(c.MaxForwards, 16_384)
 	c.ForwardTicks = cmp.Or(c.ForwardTicks, 1_000)
 	c.Raft.Leases = c.Raft.Leases || c.ClockDriftPPM > 0
+	c.Raft.Promise = uint64(max(c.leastTimeout(c.ClockDriftPPM), 1))
 	c.TailEntries = max(c.TailEntries, 0)
 	return c
+}
+
+// leastTimeout returns the nanoseconds for which a follower refuses votes, less ppm parts per
+// million. One tick is subtracted, because the next tick of the follower may follow at once.
+func (c *Config) leastTimeout(ppm int) int64 {
+	const million = 1_000_000
+	return int64(c.Raft.ElectionTicks-1) * c.Tick / million * int64(million-ppm)
 }

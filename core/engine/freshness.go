@@ -76,21 +76,18 @@ func (g *group) stampRounds(now moment) {
 }
 
 // hasLease reports whether no other leader can have been elected yet. A quorum has answered a
-// round, and grants no votes for an election timeout from then on (thesis §6.4.1). One tick is
-// subtracted, because the next tick of a follower may follow at once, and twice the drift, because
-// both clocks can be off.
+// round, and grants no votes for an election timeout from then on (thesis §6.4.1). Twice the drift
+// is subtracted, because both clocks can be off.
 func (g *group) hasLease(now moment) bool {
 	c := g.config
 	if c.ClockDriftPPM <= 0 || g.fresh.confirmed.now == 0 || g.raft.Confirmed() == 0 {
 		return false
 	}
-	const million = 1_000_000
-	length := int64(c.Raft.ElectionTicks-1) * c.Tick / million * int64(million-2*c.ClockDriftPPM)
-	return now.since(g.fresh.confirmed) < length
+	return now.since(g.fresh.confirmed) < c.leastTimeout(2*c.ClockDriftPPM)
 }
 
-// fresherThan reports whether the state is at most maxStale old, and returns the index that it must
-// have.
+// fresherThan reports whether a commit index of the leader was heard within maxStale, and returns
+// that index.
 func (g *group) fresherThan(now moment, maxStale int64) (core.Index, bool) {
 	since, index := g.fresh.heard, g.fresh.commit
 	if g.leads() {

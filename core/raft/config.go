@@ -47,9 +47,13 @@ type Config struct {
 	SlowPeriodTicks int
 	YieldTicks      int
 	// Leases makes a replica refuse votes for ElectionTicks after its start, because it may have
-	// acknowledged a leader just before the restart (thesis §6.4.1). It must be set on all replicas
-	// if leaders serve reads under a lease.
+	// acknowledged a leader just before the restart (thesis §6.4.1). Only then does it promise its
+	// leader not to vote, and only then may it serve reads under a lease: see Raft.Confirmed.
 	Leases bool
+	// Promise is the least duration of ElectionTicks, in a unit that all replicas share. It counts
+	// only with Leases. A replica that restarts with a shorter promise, or with none, must first wait
+	// for the difference. Default: ElectionTicks.
+	Promise uint64
 	// Incarnation must differ between incarnations of a replica. It is part of the numbers of its
 	// read requests, so that a reply to an earlier incarnation is not mistaken for a current one.
 	Incarnation uint32
@@ -152,7 +156,13 @@ func (c Config) withDefaults() (Config, error) {
 			*f.value = f.fallback
 		}
 	}
+	c.Promise = cmp.Or(c.Promise, uint64(c.ElectionTicks))
+	if !c.Leases {
+		c.Promise = 0
+	}
 	switch {
+	case c.Promise >= uint64(maxIndex):
+		return c, fmt.Errorf("raft: Promise is %d, limit %d", c.Promise, maxIndex-1)
 	case c.ID == 0:
 		return c, errors.New("raft: ID is zero")
 	case c.Group == 0:

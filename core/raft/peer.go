@@ -50,6 +50,7 @@ type peer struct {
 	sentCommit     core.Index // the newest commit index sent to it
 	sentRound      uint64     // the newest round that it was asked to confirm
 	confirmedRound uint64     // the newest round that it confirmed
+	promisedRound  uint64     // the newest round that it confirmed with the promise of a lease
 	inReadQuorum   bool       // read rounds ask it first: see needsReadRound
 	priority       uint64     // its Config.Priority, slowPriority or ineligible
 	declined       bool       // it was asked to take over and did not in time

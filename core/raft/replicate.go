@@ -269,6 +269,9 @@ func (r *Raft) handleAppendReply(m core.Message) {
 	}
 	p.active, p.priority, p.level, p.amnesia = true, m.Token, m.FeatureLevel(), m.Force
 	p.recordAPI(&m)
+	if r.supportsLease(&m) {
+		p.promisedRound = max(p.promisedRound, m.Round)
+	}
 	if m.Round > p.confirmedRound {
 		p.confirmedRound = m.Round
 		r.confirmReads()

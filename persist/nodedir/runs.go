@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -41,6 +42,9 @@ type Runs struct {
 
 	// HasDigests says that the newest incarnation writes DigestsName. Earlier versions drop it.
 	HasDigests bool `json:"has_digests,omitzero"`
+
+	// Promise is how long the newest incarnation refuses votes for the sake of a leader's lease.
+	Promise time.Duration `json:"promise_ns,omitzero"`
 
 	// Dropped describes a damaged last write that a start has dropped, until an orderly stop.
 	Dropped string `json:"dropped,omitempty"`

@@ -79,3 +79,11 @@ const minPeerWait = 2 * time.Second
 
 // peerWait returns engine.Config.PeerWait. A long election timeout indicates a slow network.
 func (c Config) peerWait() time.Duration { return max(minPeerWait, 2*c.Election) }
+
+// promise returns how long the node refuses votes for the sake of a leader's lease.
+func (c Config) promise() time.Duration {
+	if c.ClockDrift == 0 {
+		return 0
+	}
+	return c.Election
+}

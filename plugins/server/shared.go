@@ -37,7 +37,7 @@ func (c Config) sharedFlags() map[string]string {
 	if c.Backup != nil {
 		say("backup", c.Backup.URL, "")
 	}
-	if c.ClockDrift != 0 { // leases are safe only if these are the same everywhere
+	if c.ClockDrift != 0 { // a leader has a lease only if its followers promise as much as it does
 		flags["clock-drift"] = strconv.Itoa(c.ClockDrift)
 		say("tick", c.Tick.String(), defaults.Tick.String())
 		say("election", c.Election.String(), defaults.Election.String())

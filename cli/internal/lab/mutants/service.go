@@ -22,8 +22,8 @@ var service = []Mutant{
 		New:  "if r.index > g.lastHandedOut && r.index == 0 {",
 	}, {
 		Name: "a lease never expires", File: "core/engine/freshness.go",
-		Old:  "return now.since(g.fresh.confirmed) < length",
-		New:  "return length > 0",
+		Old:  "return now.since(g.fresh.confirmed) < c.leastTimeout(2*c.ClockDriftPPM)",
+		New:  "return true",
 		Test: "TestLeasePauseSkew",
 	}, {
 		Name: "the time that the computer is suspended does not count for a lease",
