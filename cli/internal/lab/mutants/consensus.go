@@ -7,6 +7,7 @@ var consensus = []Mutant{
 		File: "core/raft/replicate.go",
 		Old:  "if reached <= r.commit || reached < r.termStart {",
 		New:  "if reached <= r.commit {",
+		Test: "TestRandomClustersKeepThePromises", Package: "core/raft",
 	}, {
 		Name: "a leader counts its own entries before they are durable",
 		File: "core/raft/replicate.go",

@@ -59,7 +59,7 @@ var lists = [][]Mutant{
 	space, fullNodes,
 	rosters, healing,
 	reads,
-	consensus, places, records, storage, service, machine, scenarios, language, flipped(),
+	consensus, progress, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
 	backups, undos,
 	tables,

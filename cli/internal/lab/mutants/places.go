@@ -15,6 +15,7 @@ var places = []Mutant{
 			Old:  "if d := m.Disk(); d != 0 && d != r.config.Disk {",
 			New:  "if d := m.Disk(); d != 0 && r.config.Disk == 0 {",
 		},
+		Test: "TestRandomDisksGetLost", Package: "core/raft",
 	}, {
 		Name: "a voter's disk is replaced before the next one has caught up",
 		File: "core/raft/replicate.go",
