@@ -31,7 +31,7 @@
 //  3. The entries in memory have consecutive indexes, end at last, and their terms never decrease.
 //     Entries not yet returned for writing are among them.
 //  4. No entry has a term above the current one. A vote does not change within its term.
-//  5. A leader's log holds the first entry of its term, and the leader's ID is its own.
+//  5. A leader's log holds the first entry of its term, and it names no other leader.
 //  6. The peers are the members of the newest membership, in ascending order. On a leader match <
 //     next ≤ last+1, and only a peer in state Replicating has Appends in flight.
 //  7. Memberships ascend by index; the first is the one in force at the snapshot.
@@ -43,5 +43,5 @@
 // "thesis §9.6". Start with raft.go for the entry points, then read election.go, replicate.go and
 // follow.go for the protocol, and log.go for the log in memory. The scripts in testdata are
 // readable transcripts of the protocol, and examples/embed is a complete program around this
-// package.
+// package. docs/contribute/protocol.md lists the departures from the paper, and why each is safe.
 package raft

@@ -18,6 +18,9 @@ import (
 // can have helped to commit its first entry. Only a leader can give a voter a disk, because no
 // other replica knows whether a disk is new or replaces one that was lost. If too few voters have a
 // disk to elect a leader, an operator must vouch for one: see Admit.
+//
+// In the first election any disk may vote. So a quorum of empty disks can begin the group a second
+// time, if one of them replaces a disk that has elected the first leader: see emptylog.go.
 
 // ErrAdmit is returned by Admit if the disk cannot become the node's voting disk.
 var ErrAdmit = errors.New("raft: disk cannot be admitted")
