@@ -12,6 +12,7 @@ type freshness struct {
 	rounds    ring.Ring[stamp] // leader: unconfirmed rounds, ascending
 	newest    uint64           // leader: the newest round added to rounds
 	confirmed moment           // leader: when the newest confirmed round began, or earlier; zero: none
+	leased    moment           // leader: the same for a round whose promises support a lease
 	heard     moment           // follower: when the leader last sent its commit index; zero: never
 	commit    core.Index       // follower: that commit index
 }
@@ -69,9 +70,12 @@ func (g *group) stampRounds(now moment) {
 	if f.rounds.Len() == 0 {
 		return
 	}
-	for confirmed := g.raft.Confirmed(); f.rounds.Len() > 0 && f.rounds.First().round <= confirmed; {
-		f.confirmed = f.rounds.First().at
-		f.rounds.Pop()
+	for answered := g.raft.Answered(); f.rounds.Len() > 0 && f.rounds.First().round <= answered; {
+		s := f.rounds.Pop()
+		f.confirmed = s.at
+		if g.config.ClockDriftPPM > 0 && s.round <= g.raft.Confirmed() {
+			f.leased = s.at
+		}
 	}
 }
 
@@ -80,10 +84,10 @@ func (g *group) stampRounds(now moment) {
 // is subtracted, because both clocks can be off.
 func (g *group) hasLease(now moment) bool {
 	c := g.config
-	if c.ClockDriftPPM <= 0 || g.fresh.confirmed.now == 0 || g.raft.Confirmed() == 0 {
+	if g.fresh.leased.now == 0 || g.raft.Confirmed() == 0 {
 		return false
 	}
-	return now.since(g.fresh.confirmed) < c.leastTimeout(2*c.ClockDriftPPM)
+	return now.since(g.fresh.leased) < c.leastTimeout(2*c.ClockDriftPPM)
 }
 
 // fresherThan reports whether a commit index of the leader was heard within maxStale, and returns

@@ -44,12 +44,17 @@ func TestLeaseReliesOnThePromisesOfFollowers(t *testing.T) {
 
 				s.w.Net.Isolate(leader)
 				first := s.query(leader, core.Lease, "a")
+				bounded := s.ask(&Operation{
+					Host: leader, Name: "get", Args: []any{"a"}, Query: true, Level: core.Bounded,
+					MaxStale: Second,
+				})
 				s.leaderAmong(followers...)
 				s.put("a", 2)
 				if got, err := s.read(leader, core.Lease, "a"); err == nil {
 					s.Fatalf("the former leader answers %v", got)
 				}
 				s.equal("answered without a quorum", s.fate(first) == Acked, c.hasLease)
+				s.equal("the bounded read, which needs no promise", s.fate(bounded), Acked)
 			})
 		})
 	}

@@ -22,8 +22,8 @@ var service = []Mutant{
 		New:  "if r.index > g.lastHandedOut && r.index == 0 {",
 	}, {
 		Name: "a lease never expires", File: "core/engine/freshness.go",
-		Old:  "return now.since(g.fresh.confirmed) < c.leastTimeout(2*c.ClockDriftPPM)",
-		New:  "return true",
+		Old:  "return now.since(g.fresh.leased) < c.leastTimeout(2*c.ClockDriftPPM)",
+		New:  "return c.Tick > 0",
 		Test: "TestLeasePauseSkew",
 	}, {
 		Name: "the time that the computer is suspended does not count for a lease",
