@@ -4,13 +4,13 @@ import "github.com/tidelock-raft/tidelock/core"
 
 // Bar sets whether this replica must not lead and, with apply, must not return entries to apply
 // either. It still votes, stores entries and acknowledges them. If it leads, it asks another voter
-// to take over and steps down. If no voter can be elected without its log, it hands the log over,
-// and its Role is Candidate meanwhile.
+// to take over and steps down. If it is elected all the same, because it was a candidate or no
+// voter can win without its log, it hands the log over, and its Role stays Candidate.
 func (r *Raft) Bar(lead, apply bool) {
 	if r.err != nil {
 		return
 	}
-	if lead && !r.barred && r.role != Follower {
+	if lead && r.leads() {
 		r.stepDown()
 	}
 	r.barred, r.halted = lead, apply

@@ -136,7 +136,7 @@ func (c *nodeCatalog) stateID(n *liveNode, s nodeState) nodeStateID {
 		return id
 	}
 	status := n.raft.Status()
-	s.disk, s.role, s.members = n.durable.id, status.Role, c.share(status.Membership)
+	s.disk, s.role, s.members = n.durable.id, n.raft.ActualRole(), c.share(status.Membership)
 	s.term, s.durableTerm = status.Term, n.durable.hard.Term
 	s.log, s.durableLog = n.view.log, n.durable.log
 	if n.lostDisk != nil {

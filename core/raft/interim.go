@@ -1,6 +1,10 @@
 package raft
 
-import "github.com/tidelock-raft/tidelock/core"
+import (
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
 
 // A voter that must not lead may have the longest log, and then refuses its vote to all that may.
 // So after such a refusal it campaigns itself. If it wins, it is an interim leader: it replicates
@@ -27,22 +31,23 @@ func (r *Raft) noteRefusal(m *core.Message) {
 	p := r.peer(m.From)
 	isVoter := p != nil && p.member.Role&core.Voter != 0
 	if isVoter && m.Log.Before(r.log.last) && r.voteCounts(r.membership(), p.member, m.Candidate()) {
-		r.blockingTicks = r.interimPatience()
+		r.blocked, r.blockingTicks = m.From, r.interimPatience()
 	}
 }
 
-// finishInterim makes an interim leader step down once its successor has the whole log. If the
-// request to take over is lost, the successor can win an ordinary election. Without a successor, it
-// steps down when its patience ends, or to campaign again when it may lead itself.
+// finishInterim makes an interim leader step down once a successor has the whole log. If the
+// request to take over is lost, the successor can win an ordinary election. It also steps down if
+// its patience ends without a successor, or to campaign again when it may lead itself.
 func (r *Raft) finishInterim() {
 	if !r.isInterim() {
 		return
 	}
-	isDone := r.blockingTicks == 0 || !r.mustNotLead()
-	if next := r.transferTarget(); next != nil {
-		isDone = next.match == r.log.last.Index
-	}
-	if isDone {
+	hasSuccessor := slices.ContainsFunc(r.peers, func(p peer) bool {
+		campaigns := !p.barred() || p.id == r.blocked // a caller may bar it only while it follows
+		return p.id != r.config.ID && p.remainsVoter() && campaigns && p.match == r.log.last.Index
+	})
+	hasGivenUp := r.blockingTicks == 0 && r.transferTarget() == nil
+	if hasSuccessor || hasGivenUp || !r.mustNotLead() {
 		r.blockingTicks = 0
 		r.stepDown()
 	}

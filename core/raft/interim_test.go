@@ -73,11 +73,36 @@ func TestInterimLeaderServesNothing(t *testing.T) {
 func TestInterimLeaderWithoutASuccessorStepsDownOnce(t *testing.T) {
 	x := blockedByNode3(t, bar)
 	x.electNode3()
-	x.do(2, bar)
+	x.ok(x.Crash(x.Node(2), 0))
+	x.ok(x.Restart(x.Node(1)))
+	x.do(1, bar)
 	term := x.r(3).Term()
 	x.pass(1000)
 	if s := x.r(3).Status(); s.Role != raft.Follower || s.Term != term {
 		t.Errorf("got %v in term %d, want a follower in term %d", s.Role, s.Term, term)
+	}
+}
+
+func TestInterimLeaderThatMayLeadAgainDoes(t *testing.T) {
+	x := blockedByNode3(t, bar)
+	x.electNode3()
+	x.ok(x.Restart(x.Node(1)))
+	x.do(1, bar)
+	x.Node(2).Auto(false, true) // it answers, and never catches up
+	x.pass(5)
+	x.do(3, func(r *raft.Raft) { r.Bar(false, false) })
+	x.goesOn(3)
+}
+
+// A braked replica is barred only while it follows a leader.
+func TestInterimLeaderLeavesOnceTheBlockedVoterHasItsLog(t *testing.T) {
+	x := blockedByNode3(t, bar)
+	x.electNode3()
+	x.do(2, bar)
+	x.pass(2)
+	if role := x.r(3).Role(); role != raft.Follower || x.r(2).LastIndex() != x.r(3).LastIndex() {
+		t.Errorf("node 3 is a %v; the logs end at %d and %d", role,
+			x.r(2).LastIndex(), x.r(3).LastIndex())
 	}
 }
 

@@ -40,6 +40,9 @@ type Raft struct {
 	halted    bool // returns no entries to apply: see Bar
 	rebuild   bool // the next snapshot replaces the machine's state: see Rebuild
 
+	blocked       core.NodeID // the last voter to which it has refused a pre-vote: see interim.go
+	blockingTicks int         // ticks for which that refusal still counts
+
 	damaged core.Index // see Damage
 
 	snapshot     *core.SnapshotMeta // the newest recorded; immutable, as messages share it
@@ -50,7 +53,6 @@ type Raft struct {
 	peers        []peer
 	admitted     []admission // by Admit, since a leader was last heard
 
-	blockingTicks int        // ticks for which its log is known to block a voter: see interim.go
 	removed       bool       // the group has permanently removed this replica
 	transfer      transfer   // leader: the leadership transfer in progress
 	catchUpIndex  core.Index // leader: a learner whose log reaches this index has caught up
@@ -314,9 +316,9 @@ func (r *Raft) beginTerm(term core.Term) {
 const maxLeaderlessTerms = 5
 
 // timeoutTicks returns the electionElapsed at which this replica campaigns. Each term that has
-// ended without a leader doubles it, until it is long enough for slow disks and links. The voters
-// count the same terms, so priorities keep their order. A pre-vote is repeated without back-off,
-// because late answers to it still count.
+// ended without a leader doubles it, until it is long enough for slow disks and links. Voters that
+// took part in the same terms keep the order of their priorities; otherwise transferByPriority
+// restores it. A pre-vote is repeated without back-off, because late answers to it still count.
 func (r *Raft) timeoutTicks() int {
 	if r.role == PreCandidate {
 		return r.electionTimeout

@@ -17,9 +17,11 @@ import (
 const (
 	lastingTimeouts = 150
 	missedEntries   = 20 // the most that the voter which may lead lacks
-	// The limits of the faults, in election timeouts. A node with longer syncs than 2 s must not lead.
+	// The limits of the faults, in election timeouts.
 	longestSync  = 3
 	longestDelay = 1 // of a message, in one direction
+	// hangingSync bars a node during each write, in spite of which it may campaign in between.
+	hangingSync = 3 * Second
 )
 
 // lasting is a stage with faults that do not end.
@@ -30,6 +32,7 @@ type lasting struct {
 	timeout  core.Instant
 	cutOff   []core.NodeID
 	diverged []core.NodeID // their reports of digests are changed in transit
+	hangs    bool          // a disk takes hangingSync
 	faults   []string
 }
 
@@ -104,10 +107,10 @@ func (l *lasting) inflict() core.Instant {
 	return lastingTimeouts*l.timeout + missedEntries*l.slowDown()
 }
 
-// keepFromLeading may bar, brake or quarantine a follower.
+// keepFromLeading may bar, brake or quarantine a follower, or make its writes hang.
 func (l *lasting) keepFromLeading(id core.NodeID, mayDiverge bool) {
 	h := l.w.Host(id)
-	switch kind := l.rng.IntN(4); {
+	switch kind := l.rng.IntN(5); {
 	case kind == 0:
 		l.note("host %d is barred", id)
 		h.events.Reliefs = append(h.events.Reliefs, engine.Relief{Group: core.DefaultGroup, Bar: true})
@@ -120,6 +123,10 @@ func (l *lasting) keepFromLeading(id core.NodeID, mayDiverge bool) {
 		l.put("checkpoint", int(id))
 		// With braked followers, the others may be too few for a verdict.
 		_ = l.w.Until(5*Second, "quarantine", func() bool { return h.Status().Quarantined != nil })
+	case kind == 3 && l.timeout >= hangingSync/8: // the back-off covers it
+		l.note("the writes of host %d hang", id)
+		l.hangs = true
+		l.w.Inflict(Fault{Kind: FaultCrawl, Node: id, Span: hangingSync, Until: l.w.now + Hour})
 	}
 }
 
@@ -140,6 +147,9 @@ func (l *lasting) slowDown() core.Instant {
 	l.w.Net.Delay = func() core.Instant { return delay + usual() }
 	l.note("syncs take up to %.3f s, equal: %v; messages take %.3f s", seconds(sync), areEqual,
 		seconds(delay))
+	if l.hangs {
+		sync += hangingSync
+	}
 	return 2*delay + 2*sync
 }
 
@@ -165,4 +175,23 @@ func (l *lasting) awaitCommand(bound core.Instant) {
 	if err != nil {
 		l.Fatalf("%v\n%q\nto see it again: make sim SEED=%d SEEDS=1", err, l.faults, l.w.Options.Seed)
 	}
+}
+
+// The voter campaigns between its writes, and is barred by the write of its own vote.
+func TestVoterWithHangingWritesHandsItsLogOver(t *testing.T) {
+	o := Options{Nodes: 3, Votes: VotesOfDisks}
+	o.Engine.Raft.ElectionTicks = 50
+	staged(t, o, 2, func(s *stage) {
+		s.put("a", 1)
+		s.run(5 * Second)
+		leader := s.leader().ID
+		behind := s.other(leader).ID
+		s.cut(leader, behind)
+		s.fill("k", 2)
+		s.kill(leader)
+		slow := s.other(leader, behind).ID
+		s.w.Inflict(Fault{Kind: FaultCrawl, Node: slow, Span: hangingSync, Until: s.w.now + Hour})
+		s.leaderAmong(behind)
+		s.w.EndFaults()
+	})
 }
