@@ -38,5 +38,16 @@ var progress = []Mutant{
 		Old:     "\tr.runs.Promise = length\n",
 		Test:    "TestStartWaitsForALongerPromiseOfThePreviousRun",
 		Package: "plugins/server/internal/records",
+	}, {
+		Name: "a node records no promise for a lease", File: "plugins/server/start.go",
+		Old:  "p.records.Promise(ctx, p.config.promise())",
+		New:  "p.records.Promise(ctx, 0)",
+		Test: "TestRestartWithoutLeasesWaitsForTheEarlierPromise", Package: "plugins/server",
+	}, {
+		Name: "a candidate whose write hangs gives up although only its log can win",
+		File: "core/raft/bar.go",
+		Old:  "if lead && r.leads() {",
+		New:  "if lead && !r.barred && r.role != Follower {",
+		Test: "TestVoterWithHangingWritesHandsItsLogOver",
 	},
 }
