@@ -323,7 +323,8 @@ func (r *Raft) timeoutTicks() int {
 	if r.role == PreCandidate {
 		return r.electionTimeout
 	}
-	return r.electionTimeout << max(r.leaderlessTerms-1, 0)
+	factor := 1 << max(r.leaderlessTerms-1, 0)
+	return r.electionTimeout*factor + r.rand.peek(factor) // or split votes would stay as likely
 }
 
 // resetElectionTimer draws a new random election timeout, which makes split votes rare (Raft §5.2).

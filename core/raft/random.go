@@ -11,6 +11,9 @@ func (r *random) next() uint64 {
 // below returns a number in [0, n). For the small n used here the bias is negligible.
 func (r *random) below(n int) int { return int(r.next() % uint64(n)) }
 
+// peek is below, but returns the same number until the generator is used.
+func (r random) peek(n int) int { return r.below(n) }
+
 // newRandom returns a generator whose sequence depends on the seed, the replica and the group.
 func newRandom(c Config) random {
 	return random(mix(c.Seed ^ mix(uint64(c.ID)^mix(uint64(c.Group)))))

@@ -120,6 +120,9 @@ func TestRandomUpgrades(t *testing.T) {
 // TestRandomDisksGetLost tests groups with placed memberships that lose one disk after the other,
 // as long as a majority of the places remains.
 func TestRandomDisksGetLost(t *testing.T) {
-	kept := []uint64{4119} // an interim leader gave up before the reply of its successor arrived
+	kept := []uint64{
+		4119,    // an interim leader gave up before the reply of its successor arrived
+		1030667, // the back-off left as few different timeouts as before, and votes stayed split
+	}
 	runWorlds(t, *randomSeeds*2/3, kept, 1, loseDisks)
 }

@@ -191,7 +191,7 @@ func (x *walker) goesOn() error {
 				}
 			}
 		}
-		for range 100 { // two ticks leave few different timeouts, so votes are often split
+		for range 30 {
 			if _, err := x.wait(); err != nil {
 				return err
 			}
