@@ -121,8 +121,9 @@ type Config struct {
 	// ChunkBytes is the maximum size of a piece of a snapshot in one message. Default ChunkBytes.
 	ChunkBytes int
 
-	// HungDisk is the duration of a write, in nanoseconds, after which the disk is considered hung.
-	// This node does not lead until the write ends. Default 2 s.
+	// HungDisk is the duration of a write, in nanoseconds, after which the disk is considered hung,
+	// unless the recent writes took a quarter as long. This node does not lead until the write ends.
+	// Default 2 s.
 	HungDisk int64
 
 	// QueryWorkers is the number of workers that answer the queries of a group in parallel with each

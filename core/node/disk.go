@@ -78,6 +78,11 @@ func (d *disk) write() {
 // fullRetry is the time between attempts to write to a full disk, in nanoseconds.
 const fullRetry core.Instant = 100e6
 
+// hungFactor is how many times as long as the recent writes a write must take to hang. Otherwise no
+// node could lead if all disks were slow. A leader with the only slow disk hands over by another
+// rule: see raft.Config.SlowWaitTicks.
+const hungFactor = 4
+
 // check reports whether the disk is healthy enough for a leader: no write hangs, and none waits for
 // space. It retries a write that the store refused for lack of space; nothing of it was written.
 func (d *disk) check() bool {
@@ -87,7 +92,11 @@ func (d *disk) check() bool {
 		d.next = h.now + fullRetry
 		d.write()
 	}
-	sick := d.busy && (d.next > 0 || h.now-d.since >= core.Instant(h.config.HungDisk))
+	age := int64(h.now - d.since)
+	isOverdue := d.busy && age >= h.config.HungDisk
+	hangs := isOverdue && (d.sick || age >= hungFactor*d.timing.mean(h.now))
+	awaitsSpace := d.busy && d.next > 0
+	sick := hangs || awaitsSpace
 	if sick != d.sick {
 		d.sick = sick
 		if sick {
