@@ -155,7 +155,7 @@ func (g *group) updateBrake() {
 		g.brake.exemptTo = 0
 	}
 	g.brake.waited = 0
-	if g.brake.isOn {
+	if g.brake.isOn || g.relief.isBarred {
 		g.bar()
 	}
 }

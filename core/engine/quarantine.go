@@ -33,7 +33,8 @@ func (g *group) halted() bool { return g.quarantine != nil && !g.quarantine.Rest
 // diverged or it is braked.
 func (g *group) bar() {
 	isHeld := g.replayBars() || g.awaitsPeers
-	lacksRoom := g.sick || g.relief.isBarred || g.brakeBars()
+	reliefBars := g.relief.isBarred && !g.leads() // a leader first hands over: see tickRelief
+	lacksRoom := g.sick || reliefBars || g.brakeBars()
 	g.raft.Bar(g.quarantine != nil || isHeld || lacksRoom, g.halted() || g.brake.isOn)
 }
 

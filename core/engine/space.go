@@ -37,7 +37,7 @@ type DiskUse struct {
 type Relief struct {
 	Group      core.GroupID
 	IsShort    bool // keep no entries before the snapshot, and write snapshots without pauses
-	Bar        bool // do not lead
+	Bar        bool // do not lead; a leader hands over once another voter has its log
 	Snapshot   bool // take a snapshot at the next checkpoint
 	Checkpoint bool // as the leader, make the newest entry a checkpoint, for the snapshots of all
 
@@ -111,6 +111,14 @@ func (g *group) relieve(r Relief, at moment, out *Effects) {
 		g.send(out, core.Message{Kind: core.MsgResync, To: leader, Log: core.Position{Index: r.Fetch}})
 	}
 	g.trim()
+}
+
+// tickRelief makes a leader hand over if a Relief bars it. It must not just step down: the others
+// may lack its entries, and it would be elected again.
+func (g *group) tickRelief() {
+	if g.relief.isBarred && g.leads() {
+		_ = g.raft.Transfer(0) // it is repeated with each tick
+	}
 }
 
 // trim removes the entries before the snapshot while the disk is short of space. A follower that

@@ -71,6 +71,7 @@ func (e *Engine) catchUp(g *group) {
 		g.tickResync(e.out)
 		g.tickTransfer()
 		g.tickBrake(e.out)
+		g.tickRelief()
 		g.roll.tick()
 		g.tickReads(e.config.ForwardTicks, e.out)
 		g.tickRest()

@@ -49,6 +49,20 @@ func TestVoterThatMustNotLeadHandsItsLogOver(t *testing.T) {
 	}
 }
 
+// The write of its own vote bars a candidate whose disk hangs.
+func TestCandidateThatIsBarredHandsItsLogOver(t *testing.T) {
+	x := blockedByNode3(t, func(*raft.Raft) {})
+	x.pass(10, 2)
+	x.do(3, (*raft.Raft).Campaign)
+	x.hear(3, 2)
+	x.hear(2, 3)
+	x.do(3, bar)
+	x.ok(x.DeliverAll())
+	if x.leader() != 2 {
+		t.Errorf("node %d leads, want node 2", x.leader())
+	}
+}
+
 func TestInterimLeaderServesNothing(t *testing.T) {
 	x := blockedByNode3(t, bar)
 	x.electNode3()

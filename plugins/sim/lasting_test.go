@@ -20,7 +20,7 @@ const (
 	// The limits of the faults, in election timeouts.
 	longestSync  = 3
 	longestDelay = 1 // of a message, in one direction
-	// hangingSync bars a node during each write, in spite of which it may campaign in between.
+	// hangingSync bars a node during the write, unless the recent ones were slow too.
 	hangingSync = 3 * Second
 )
 
@@ -177,21 +177,56 @@ func (l *lasting) awaitCommand(bound core.Instant) {
 	}
 }
 
-// The voter campaigns between its writes, and is barred by the write of its own vote.
-func TestVoterWithHangingWritesHandsItsLogOver(t *testing.T) {
+func TestDisksThatAreAlwaysSlowKeepALeader(t *testing.T) {
 	o := Options{Nodes: 3, Votes: VotesOfDisks}
 	o.Engine.Raft.ElectionTicks = 50
 	staged(t, o, 2, func(s *stage) {
 		s.put("a", 1)
 		s.run(5 * Second)
+		for _, h := range s.w.Hosts {
+			s.w.Inflict(Fault{Kind: FaultCrawl, Node: h.ID, Span: hangingSync, Until: s.w.now + Hour})
+		}
+		s.kill(s.leader().ID)
+		l := &lasting{stage: s, timeout: Second / 2}
+		l.awaitCommand(Minute)
+		s.run(20 * Second) // the mean of the recent writes is forgotten
+		l.awaitCommand(Minute)
+		s.keepsLeader(func() {
+			for range 10 {
+				l.awaitCommand(4 * hangingSync)
+			}
+		})
+		s.w.EndFaults()
+	})
+}
+
+// As in a server, the node is barred only while it knows a leader.
+func TestLeaderWithoutRoomSendsItsSnapshotFirst(t *testing.T) {
+	o := often(3)
+	o.Votes, o.ChunkBytes = VotesOfDisks, 200
+	staged(t, o, 2, func(s *stage) {
+		s.put("a", 1)
+		s.run(5 * Second)
 		leader := s.leader().ID
 		behind := s.other(leader).ID
-		s.cut(leader, behind)
-		s.fill("k", 2)
+		full := s.other(leader, behind)
+		s.kill(behind)
+		s.fill("k", 200)
+		s.run(10 * Second)
 		s.kill(leader)
-		slow := s.other(leader, behind).ID
-		s.w.Inflict(Fault{Kind: FaultCrawl, Node: slow, Span: hangingSync, Until: s.w.now + Hour})
-		s.leaderAmong(behind)
-		s.w.EndFaults()
+		s.w.Net.Delay = func() core.Instant { return 20 * Millisecond }
+		s.start(behind)
+		relieve := func(bars bool) {
+			r := engine.Relief{Group: core.DefaultGroup, Bar: bars}
+			full.events.Reliefs = append(full.events.Reliefs, r)
+		}
+		s.until("the election of the full node", func() bool { return s.w.Leader() == full })
+		term := full.Status().Term
+		s.until("its successor", func() bool {
+			relieve(full.Status().Leader != 0)
+			return s.w.Leader() == s.w.Host(behind)
+		})
+		s.equal("term", s.leader().Status().Term, term+1)
+		relieve(false)
 	})
 }

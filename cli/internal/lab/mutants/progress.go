@@ -4,8 +4,8 @@ package main
 var progress = []Mutant{
 	{
 		Name: "the timeout stays the same after failed elections", File: "core/raft/raft.go",
-		Old:  "return r.electionTimeout << max(r.leaderlessTerms-1, 0)",
-		New:  "return r.electionTimeout",
+		Old:  "factor := 1 << max(r.leaderlessTerms-1, 0)",
+		New:  "factor := 1",
 		Test: "TestProgressWhileFaultsStay",
 	}, {
 		Name: "a new leader gives up before a slow link has brought the first reply",
@@ -48,6 +48,17 @@ var progress = []Mutant{
 		File: "core/raft/bar.go",
 		Old:  "if lead && r.leads() {",
 		New:  "if lead && !r.barred && r.role != Follower {",
-		Test: "TestVoterWithHangingWritesHandsItsLogOver",
+		Test: "TestCandidateThatIsBarredHandsItsLogOver", Package: "core/raft",
+	}, {
+		Name: "a disk that is always slow counts as hung", File: "core/node/disk.go",
+		Old:  "(d.sick || age >= hungFactor*d.timing.mean(h.now))",
+		New:  "true",
+		Test: "TestDisksThatAreAlwaysSlowKeepALeader",
+	}, {
+		Name: "a leader without room steps down before its successor has the log",
+		File: "core/engine/quarantine.go",
+		Old:  "g.relief.isBarred && !g.leads()",
+		New:  "g.relief.isBarred",
+		Test: "TestLeaderWithoutRoomSendsItsSnapshotFirst",
 	},
 }
