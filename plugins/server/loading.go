@@ -19,6 +19,7 @@ const (
 // loading is the progress of an attempt to start.
 type loading struct {
 	opened, read atomic.Int64  // bytes of snapshots
+	keepsPromise atomic.Bool   // see records.Records.Promise
 	isLong       chan struct{} // signalled while opened is at least longLoadBytes
 	stop         func()        // ends the reports; it may be called again
 }
@@ -63,6 +64,9 @@ func (l *loading) count(opened, read int64) {
 
 // String describes the progress.
 func (l *loading) String() string {
+	if l.keepsPromise.Load() {
+		return "waiting for a lease to end that rests on the previous --election"
+	}
 	opened := l.opened.Load()
 	if opened == 0 {
 		return "reading the log"

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"testing"
 	"time"
 )
@@ -23,6 +24,11 @@ func TestRestartWithoutLeasesWaitsForTheEarlierPromise(t *testing.T) {
 	c.ClockDrift, c.Election = 1000, promise
 	run()
 	c.ClockDrift, c.Election = 0, 0
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	if err := Run(stopped, c); err != nil {
+		t.Errorf("a stop during the wait: %v", err)
+	}
 	if took := run(); took < promise {
 		t.Errorf("the start took %v, want at least %v", took, promise)
 	}

@@ -19,7 +19,13 @@ import (
 // Run runs a node until ctx ends, and then shuts it down gracefully: a leader first transfers
 // leadership. Errors: *ConfigError, those of package plugins and of the machine, core.ErrCorrupt
 // for damaged data, and the error that made the node stop by itself.
-func Run(ctx context.Context, c Config) error { return run(ctx, c, func(core.Host, string) {}) }
+func Run(ctx context.Context, c Config) error {
+	err := run(ctx, c, func(core.Host, string) {})
+	if errors.Is(err, records.ErrInterrupted) {
+		return nil
+	}
+	return err
+}
 
 // run is Run. It calls started once the node serves clients, and before that with its stand-in if
 // it waits for an id.

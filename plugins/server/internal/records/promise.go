@@ -2,9 +2,12 @@ package records
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"time"
 )
+
+// ErrInterrupted is returned by Promise if its context ends. Nothing has changed then.
+var ErrInterrupted = errors.New("the node was stopped while it waited for an earlier lease to end")
 
 // Promise sets how long the next incarnation refuses votes after its start, and after a message
 // from a leader. If the previous incarnation has promised more, a leader may still rely on that, so
@@ -14,7 +17,7 @@ func (r *Records) Promise(ctx context.Context, length time.Duration) error {
 		select {
 		case <-time.After(rest):
 		case <-ctx.Done():
-			return fmt.Errorf("wait for the end of an earlier lease: %w", context.Cause(ctx))
+			return ErrInterrupted
 		}
 	}
 	r.runs.Promise = length

@@ -34,7 +34,11 @@ func TestStartWaitsForALongerPromiseOfThePreviousRun(t *testing.T) {
 			if err == nil {
 				err = r.Begin(store, node.NewClock())
 			}
-			if waited := time.Since(began); waited != run.wait || !errors.Is(err, ctx.Err()) {
+			var want error
+			if run.isStopped {
+				want = ErrInterrupted
+			}
+			if waited := time.Since(began); waited != run.wait || !errors.Is(err, want) {
 				t.Errorf("%+v: waited %v, %v", run, waited, err)
 			}
 			stop()
