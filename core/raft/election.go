@@ -17,16 +17,21 @@ func (r *Raft) Campaign() {
 }
 
 // mayCampaign reports whether this replica may start an election. It must not if
-//   - it is barred or was removed, unless its log blocks the election of a voter;
+//   - it must not lead, unless its log blocks the election of a voter;
 //   - its log is empty in a group that has committed entries;
 //   - the current term is not durable yet: a replica with a hanging disk would otherwise raise the
-//     term with every timeout;
-//   - it is not a voter in any membership since the last committed one. An uncommitted membership
-//     without it may exist only in its own log (thesis §4.2.2).
+//     term with every timeout.
 func (r *Raft) mayCampaign() bool {
-	isExcluded := r.mustNotLead() && r.blockingTicks == 0
-	if isExcluded || r.bootstrapsAgain(r.log.last) || r.durableHard.Term != r.term ||
-		r.term >= maxTerm {
+	hasReason := r.mayLead() || r.blockingTicks > 0
+	return hasReason && !r.bootstrapsAgain(r.log.last) && r.durableHard.Term == r.term &&
+		r.term < maxTerm
+}
+
+// mayLead reports whether this replica is neither barred nor removed, and is a voter in a
+// membership since the last committed one. An uncommitted membership without it may exist only in
+// its own log (thesis §4.2.2).
+func (r *Raft) mayLead() bool {
+	if r.barred || r.removed {
 		return false
 	}
 	for n := len(r.memberships) - 1; n >= 0; n-- {
@@ -273,7 +278,7 @@ func (r *Raft) becomeLeader() {
 		wall = last.Time
 	}
 	r.role, r.leader, r.lastTime, r.blockingTicks = Leader, r.config.ID, wall, 0
-	if r.mustNotLead() {
+	if !r.mayLead() {
 		r.leader, r.blockingTicks = 0, r.interimPatience()
 	}
 	r.electionElapsed, r.heartbeatElapsed, r.round = 0, 0, 1

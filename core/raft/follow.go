@@ -162,7 +162,7 @@ const ineligible = math.MaxUint64
 
 // announcedPriority returns the priority to send to the leader.
 func (r *Raft) announcedPriority() uint64 {
-	if r.mustNotLead() {
+	if r.barred || r.removed {
 		return ineligible
 	}
 	return r.priority()

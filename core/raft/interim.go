@@ -6,15 +6,13 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// A voter that must not lead may have the longest log, and then refuses its vote to all that may.
-// So after such a refusal it campaigns itself. If it wins, it is an interim leader: it replicates
-// its log, and steps down as soon as a voter that may lead has the whole log.
+// A replica that must not lead may have the longest log, and then refuses its vote to all that may.
+// It is a barred voter, or a learner whose vote is needed by a promotion that its own log lacks. So
+// after such a refusal it campaigns itself. If it wins, it is an interim leader: it replicates its
+// log, and steps down as soon as a voter that may lead has the whole log.
 //
 // To the other replicas an interim leader is an ordinary one, so safety is not affected. To its
 // caller it remains a candidate that knows no leader: it takes neither proposals nor reads.
-
-// mustNotLead reports whether this replica is barred or was removed.
-func (r *Raft) mustNotLead() bool { return r.barred || r.removed }
 
 // isInterim reports whether this replica is an interim leader.
 func (r *Raft) isInterim() bool { return r.role == Leader && r.leader == 0 }
@@ -30,7 +28,8 @@ func (r *Raft) interimPatience() int { return r.config.ElectionTicks << maxLeade
 func (r *Raft) noteRefusal(m *core.Message) {
 	p := r.peer(m.From)
 	isVoter := p != nil && p.member.Role&core.Voter != 0
-	if isVoter && m.Log.Before(r.log.last) && r.voteCounts(r.membership(), p.member, m.Candidate()) {
+	isOnlyForItsLog := r.mayGrantVote(*m) && m.Log.Before(r.log.last)
+	if isVoter && isOnlyForItsLog && r.voteCounts(r.membership(), p.member, m.Candidate()) {
 		r.blocked, r.blockingTicks = m.From, r.interimPatience()
 	}
 }
@@ -47,7 +46,7 @@ func (r *Raft) finishInterim() {
 		return p.id != r.config.ID && p.remainsVoter() && campaigns && p.match == r.log.last.Index
 	})
 	hasGivenUp := r.blockingTicks == 0 && r.transferTarget() == nil
-	if hasSuccessor || hasGivenUp || !r.mustNotLead() {
+	if hasSuccessor || hasGivenUp || r.mayLead() {
 		r.blockingTicks = 0
 		r.stepDown()
 	}

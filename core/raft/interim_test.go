@@ -128,3 +128,29 @@ func TestBarredVoterThatBlocksNobodyStartsNoElection(t *testing.T) {
 		t.Errorf("got term %d, want 1", term)
 	}
 }
+
+// Node 1 needs the vote of node 4, which has an entry of a later term and does not campaign as a
+// learner. Node 2 needs the vote of node 1, whose log is longer.
+func TestLearnerHandsItsLogOverIfAPromotionNeedsItsVote(t *testing.T) {
+	x := newTrial(t, 3, 1, raft.Config{})
+	x.isolate(1, true)
+	x.change(1, func(m []core.Member) []core.Member {
+		m[3].Role, m[3].Disk = core.Voter, x.Node(4).Disk()
+		return m
+	})
+	x.restart(2)
+	x.do(3, (*raft.Raft).Campaign)
+	for range 2 {
+		x.hear(3, 2)
+		x.hear(2, 3)
+	}
+	x.isolate(2, true)
+	x.ok(x.DeliverAll())
+	x.ok(x.Crash(x.Node(3), 0))
+	if x.r(4).LastIndex() == x.r(2).LastIndex() {
+		t.Fatal("want only the learner to have the first entry of node 3")
+	}
+	x.isolate(1, false)
+	x.isolate(2, false)
+	x.goesOn(1, 2, 4)
+}

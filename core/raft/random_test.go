@@ -20,10 +20,11 @@ var (
 
 // onceFailed are seeds that have found a bug. They are always run.
 var onceFailed = []uint64{
-	15,    // a leader that had removed its own vote did not campaign, though no other node could win
-	1724,  // a change made the vote of a replica with amnesia necessary
-	4904,  // a replica with an empty log forgot that it had voted, and refused all further votes
-	16821, // learners without a leader did not forget it, and did not vote
+	15,      // a leader that had removed its own vote did not campaign, though no other node could win
+	1724,    // a change made the vote of a replica with amnesia necessary
+	4904,    // a replica with an empty log forgot that it had voted, and refused all further votes
+	16821,   // learners without a leader did not forget it, and did not vote
+	2063543, // a learner with the longest log blocked a voter whose log had its promotion
 }
 
 // world is a cluster with random events.
