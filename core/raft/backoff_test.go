@@ -50,3 +50,18 @@ func TestLeaderEndsTheBackOff(t *testing.T) {
 		}
 	}
 }
+
+func TestSuccessorWaitsForSlowVotes(t *testing.T) {
+	const timeout = 10
+	x := newTrial(t, 3, 0, raft.Config{ElectionTicks: timeout})
+	x.ok(x.HandOver(x.Node(1), 2))
+	x.hear(1, 2)
+	for range 10 * timeout {
+		x.do(2, (*raft.Raft).Tick)
+	}
+	x.hear(2, 3)
+	x.hear(3, 2)
+	if x.leader() != 2 {
+		t.Errorf("node 2 is a %v, want the leader", x.r(2).Role())
+	}
+}

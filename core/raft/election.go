@@ -257,11 +257,14 @@ func (r *Raft) replyToCandidate(m, reply core.Message) {
 	r.send(reply)
 }
 
-// handleTimeoutNow starts an election immediately, at the leader's request (thesis §3.10).
+// handleTimeoutNow starts an election immediately, at the leader's request (thesis §3.10). The
+// candidate waits for its votes as long as after the longest back-off. Hearing the leader has ended
+// its own, so with slow disks every such election would fail. The other voters time out as usual.
 func (r *Raft) handleTimeoutNow(m core.Message) {
 	if m.From == r.leader && r.mayCampaign() {
 		r.acceptPlacement()
 		r.becomeCandidate(true)
+		r.electionTimeout <<= maxLeaderlessTerms - 1
 	}
 }
 

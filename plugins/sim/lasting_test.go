@@ -51,6 +51,7 @@ func TestProgressWhileFaultsStay(t *testing.T) {
 	for seed := range uint64(30) {
 		outlast(t, Draw(seed+1, Options{}))
 	}
+	outlast(t, Draw(12210325, Options{})) // each successor of a braked leader timed out too early
 }
 
 // outlast runs a cluster with the size and the settings of a drawn world under faults that stay.
