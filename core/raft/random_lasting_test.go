@@ -16,7 +16,7 @@ import (
 //
 //	lastingTimeouts election timeouts + (entries in the longest log) × (slowest round trip + sync).
 const (
-	lastingTimeouts = 150
+	lastingTimeouts = 400 // votes may be split many times, with up to 32 timeouts in between
 	// The limits of the faults, in election timeouts.
 	longestSync  = 3
 	longestDelay = 1 // of a message, in one direction

@@ -15,8 +15,8 @@ import (
 //
 //	lastingTimeouts election timeouts + missedEntries × (slowest round trip + 2 syncs).
 const (
-	lastingTimeouts = 150
-	missedEntries   = 20 // the most that the voter which may lead lacks
+	lastingTimeouts = 400 // votes may be split many times, with up to 32 timeouts in between
+	missedEntries   = 20  // the most that the voter which may lead lacks
 	// The limits of the faults, in election timeouts.
 	longestSync  = 3
 	longestDelay = 1 // of a message, in one direction
