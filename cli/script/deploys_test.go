@@ -33,6 +33,9 @@ const (
 	allTenants   = "t-*"
 )
 
+// failedSeeds have failed once, and run with the usual ones.
+var failedSeeds = []uint64{90300083}
+
 // wantedEvents must each occur within usualSeeds, so that refusing everything does not pass.
 var wantedEvents = []string{
 	"push by name", "push by pattern", "interrupted push", "harmful push refused",
@@ -57,7 +60,14 @@ var wantedEvents = []string{
 func TestDeploysAgainstAModel(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // loading scripts makes much garbage
 	events := map[string]int{}
-	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
+	var seeds []uint64
+	for i := range *seedCount {
+		seeds = append(seeds, *firstSeed+i)
+	}
+	if *seedCount == usualSeeds {
+		seeds = append(seeds, failedSeeds...)
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Chdir(t.TempDir())
 			synctest.Test(t, func(t *testing.T) {

@@ -356,3 +356,14 @@ func TestPushByNameNoticesTheVersionOfOtherTenants(t *testing.T) {
 		f.mustRun(push...)
 	}
 }
+
+// The second convert repeats a statement of the first, so it has no new one, and other results.
+func TestPushNoticesASkippedConvertThatRepeatsAStatement(t *testing.T) {
+	const there = `convert = { rows = function(n) n = 1 n = 2 return n end },`
+	back := strings.Replace(there, "return", "n = 1 return", 1)
+	f := newLaggard(t, app(2, there), app(2, there), app(3, back))
+	got := f.on("t-1", "push", script(t, app(4, "")))
+	if got.Code != exit.Refused || !strings.Contains(got.Out, "skip convert.rows of version 3") {
+		t.Errorf("got %+v, want a refusal that names version 3", got)
+	}
+}

@@ -65,10 +65,15 @@ func (c *checker) rewrite(vm *language.Inspection, name string, value func() lua
 	return r
 }
 
-// Includes reports whether r has all the statements of other.
+// Includes reports whether r has all the statements of other, as often and in the same order.
 func (r Rewrite) Includes(other Rewrite) bool {
-	return r.Name == other.Name && other.isClosed && !slices.ContainsFunc(other.statements,
-		func(s string) bool { return !slices.Contains(r.statements, s) })
+	missing := other.statements
+	for _, s := range r.statements {
+		if len(missing) > 0 && missing[0] == s {
+			missing = missing[1:]
+		}
+	}
+	return r.Name == other.Name && other.isClosed && len(missing) == 0
 }
 
 // Covers judges whether r does the work of skipped, the function of that name in a version that a

@@ -61,7 +61,7 @@ var lists = [][]Mutant{
 	reads,
 	consensus, progress, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
-	backups, undos,
+	backups, undos, deploys,
 	tables,
 	operators, leading,
 	settings, tasks,
