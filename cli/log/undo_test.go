@@ -48,3 +48,16 @@ func TestExpiredRowIsNotCountedAsRestored(t *testing.T) {
 		t.Errorf("got %q, %v, want %q", &out, err, want)
 	}
 }
+
+func TestUndoSaysThatTimersAndAnswersDoNotRunAgain(t *testing.T) {
+	plan := rerun.Plan{TimersSince: 2, AnswersSince: 1}
+	const want = "run since: 2 timers, 1 answer; they do not run again"
+	for _, text := range []func(io.Writer) error{
+		(&undoPlan{plan, new(undoing)}).Text, (&undone{Plan: plan, run: new(undoing)}).Text,
+	} {
+		var out strings.Builder
+		if err := text(&out); err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("got %q, %v, want %q", &out, err, want)
+		}
+	}
+}

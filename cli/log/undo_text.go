@@ -109,21 +109,34 @@ func printConflicts(w io.Writer, p rerun.Plan, label string) {
 	}
 }
 
-func (u *undoing) printNotUndone(w io.Writer, p rerun.Plan) {
+// amount is a number of things.
+type amount struct {
+	n    int
+	noun string
+}
+
+// listAmounts returns a text such as "1 event, 2 timers". It leaves out those that are zero.
+func listAmounts(all ...amount) string {
 	var parts []string
-	for _, part := range []struct {
-		n    int
-		noun string
-	}{
-		{p.Events, "event"}, {p.Requests, "outgoing request"}, {p.Timers, "new timer"},
-		{p.Cancelled, "cancelled timer"}, {len(p.Pushes), "new script"},
-	} {
-		if part.n > 0 {
-			parts = append(parts, counted(part.n, part.noun))
+	for _, a := range all {
+		if a.n > 0 {
+			parts = append(parts, counted(a.n, a.noun))
 		}
 	}
-	if parts != nil {
-		fmt.Fprintf(w, "cannot be undone: %s\n", strings.Join(parts, ", "))
+	return strings.Join(parts, ", ")
+}
+
+func (u *undoing) printNotUndone(w io.Writer, p rerun.Plan) {
+	ran := listAmounts(amount{p.TimersSince, "timer"}, amount{p.AnswersSince, "answer"})
+	if ran != "" {
+		fmt.Fprintf(w, "run since: %s; they do not run again, so do their work on the restored rows "+
+			"by commands\n", ran)
+	}
+	lasting := listAmounts(amount{p.Events, "event"}, amount{p.Requests, "outgoing request"},
+		amount{p.Timers, "new timer"}, amount{p.Cancelled, "cancelled timer"},
+		amount{len(p.Pushes), "new script"})
+	if lasting != "" {
+		fmt.Fprintf(w, "cannot be undone: %s\n", lasting)
 	}
 	for _, o := range p.Omitted {
 		quote.Fprintf(w, "cannot be undone: %s\n", u.omitted(o))

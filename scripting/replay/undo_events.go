@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/state"
@@ -55,15 +56,28 @@ func (u undoing) BeginCall(call *tap.Call) {
 }
 
 func (u undoing) EndCall(call *tap.Call, r core.Result) {
-	if r.Failure != nil {
-		return
-	}
 	from := caller{script.Text(call.Name), u.real().s.Caller.User}
 	by := writer{caller: from, kind: Command, index: call.Entry.Index}
 	if call.Undo != nil {
 		by.kind = Restore
 	}
-	u.read(by, call.Undo)
+	if len(u.ordered) > 0 && !u.selection.selects(&by) {
+		u.countLater(call.Kind)
+	}
+	if r.Failure == nil {
+		u.read(by, call.Undo)
+	}
+}
+
+// countLater counts a timer or an answer that has run after the first selected write. It counts
+// whatever the call has done, because one that misses a row often does nothing.
+func (u *Undo) countLater(kind stats.Kind) {
+	switch kind {
+	case stats.Timer:
+		u.report.TimersSince++
+	case stats.Callback:
+		u.report.AnswersSince++
+	}
 }
 
 func (u undoing) Abort() { u.pending, u.seen = u.pending[:0], position{} }

@@ -41,6 +41,11 @@ type Plan struct {
 	// Resumed is the first of those after a step of another undo; zero: none lies between them.
 	Resumed core.Index `json:"resumed,omitempty"`
 
+	// The timers and answers of services that have run since the first selected write, apart from the
+	// selected ones. They do not run again on the restored rows.
+	TimersSince  int `json:"timers_since,omitempty"`
+	AnswersSince int `json:"answers_since,omitempty"`
+
 	// What cannot be undone.
 	Events    int          `json:"events"`
 	Requests  int          `json:"requests"`

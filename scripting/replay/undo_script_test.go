@@ -106,3 +106,32 @@ func TestUndoNamesTheRowsThatHaveExpired(t *testing.T) {
 	index := r.succeed(scripting.Fire())
 	r.wantOmitted(undoOf(index), fmt.Sprint("{kv 1 they have expired ", index, "}"))
 }
+
+func TestUndoPlanCountsTheTimersAndAnswersSince(t *testing.T) {
+	r := newUndoRig(t, `local holds, mail = state.map("holds"), service("mail")
+		return { name = "seats", version = 1,
+		  commands = {
+		    hold = function(seat, ms) holds:set(seat, 1) timer.at(ctx.time() + ms, "lapse", seat) end,
+		    send = function() mail:call({}, "sent") end,
+		    withdraw = function() holds:remove {} end,
+		  },
+		  internal = {
+		    lapse = function(seat) if not holds:get(seat) then fail("gone") end holds:delete(seat) end,
+		    sent = function(_) end,
+		  } }`, scripting.NewestLanguage)
+	fire := func() {
+		r.now += 1000
+		r.call("@fire")
+	}
+	r.call("hold", "before", 1000)
+	r.call("hold", "since", 2000)
+	r.call("hold", "pending", 9000)
+	id := fmt.Sprintf("mail:%d-1", r.call("send"))
+	fire()
+	wrong := r.call("withdraw")
+	fire()
+	r.succeed(scripting.EncodeAnswer(id, 200, nil))
+	if p := r.mustUndo(undoOf(wrong), false); p.TimersSince != 1 || p.AnswersSince != 1 {
+		t.Errorf("got %d timers and %d answers, want 1 of each", p.TimersSince, p.AnswersSince)
+	}
+}

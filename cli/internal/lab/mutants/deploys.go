@@ -8,5 +8,11 @@ var deploys = []Mutant{
 		Test: "TestPushNoticesASkippedConvertThatRepeatsAStatement",
 		Old:  "missing = missing[1:]",
 		New:  "missing = nil",
+	}, {
+		Name: "undo: the plan does not count the timers that have run since",
+		File: "scripting/replay/undo_events.go", Package: "scripting/replay",
+		Test: "TestUndoPlanCountsTheTimersAndAnswersSince",
+		Old:  "u.report.TimersSince++",
+		New:  "_ = u",
 	},
 }
