@@ -315,6 +315,9 @@ func (w *world) rollBackTo(to *release, target string) {
 		w.judgeRollback(name, to, got, before[name], before[w.template])
 	}
 	if got.Code != exit.OK {
+		if w.runs(w.template) != before[w.template][0] {
+			w.fail("the template has gone back, although a tenant has not")
+		}
 		return
 	}
 	w.events["rollback "+wayTo(target)]++
@@ -352,6 +355,9 @@ func (w *world) judgeRollback(
 	case strings.Contains(got.Out+got.Err, "do not fit") && slices.ContainsFunc(now.lineage(),
 		func(r *release) bool { return r.tag != now.tag }):
 		w.events["rollback refused"]++
+	case name == w.template && slices.ContainsFunc(w.tenants(),
+		func(tenant string) bool { return !isOld(w.runs(tenant)) }):
+		w.events["template held back"]++
 	case slices.ContainsFunc(own, isOld):
 		w.fail("%s has kept the script, and does not go back from %v", name, now)
 	case at >= 0 && slices.ContainsFunc(ofTemplate[at:], isOld):

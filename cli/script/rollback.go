@@ -26,7 +26,8 @@ func rollbackCommand(env connect.Env) *cli.Command {
 			"A machine that was created with the running version gets the earlier ones from its\n" +
 			"template, or from a machine that the pattern matches.\n\n" +
 			"With a pattern, --to or --to-language is required. Machines that are not above that\n" +
-			"version stay as they are, and a failure does not stop the others.\n\n" +
+			"version stay as they are, and a failure does not stop the others. Templates go back\n" +
+			"last, and only if no other machine has failed.\n\n" +
 			"  raft-client script rollback --plan\n" +
 			"  raft-client script rollback\n" +
 			"  raft-client script rollback --to 3 --on-machine 'tenant-*'",

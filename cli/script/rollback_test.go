@@ -182,7 +182,7 @@ func TestNewTenantGoesBackAfterAnInterruption(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	f.at("t-2", "@rollback", func(do func() error) error { interrupt(); return do() })
 	f.want(f.rollback(ctx, "--to=1"), exit.Unavailable,
-		"changed:1 changed:1 pending:3 pending:3 cancelled")
+		"pending:3 changed:1 pending:3 pending:3 cancelled")
 	f.Around = nil
 	f.must(f.rollback(t.Context(), "--to=1"))
 	f.wantBack("t-0", "t-1", "t-2", "t-3")
@@ -243,4 +243,29 @@ func TestRollbackBelowFeatureLevel8WarnsThatItChecksNothing(t *testing.T) {
 	got := f.on("t-1", "rollback")
 	wantText(t, f.must(got), "OK version=1", 1)
 	wantText(t, got.Err, "the rows are not compared", 1)
+}
+
+func TestTemplateGoesBackLastAndOnlyWithAllTenants(t *testing.T) {
+	f := newTenants(t, 0)
+	f.Add(t, "t-0", "", typedApp(1, "integer", ""), directory.Ready)
+	f.Add(t, "t-1", "t-0", typedApp(1, "integer", ""), directory.Ready)
+	f.Add(t, "t-2", "t-0", typedApp(1, "integer", ""), directory.Ready)
+	f.must(f.push(t.Context(), typedApp(2, "integer|string", "")))
+	f.must(f.calls("t-1", "put", "a", "text"))
+	got := f.rollback(t.Context(), "--to=1")
+	f.want(got, exit.Refused, "pending:2 failed:2:refused changed:1")
+	wantText(t, got.Err, "the templates go back last", 1)
+
+	f.must(f.calls("t-1", "put", "a", "5"))
+	var order []string
+	f.Around = func(machine, call string, do func() error) error {
+		if call == "@rollback" {
+			order = append(order, machine)
+		}
+		return do()
+	}
+	f.want(f.rollback(t.Context(), "--to=1"), exit.OK, "changed:1 changed:1 unchanged:1")
+	if order[len(order)-1] != "t-0" {
+		t.Errorf("got the order %v, want the template last", order)
+	}
 }

@@ -151,32 +151,20 @@ func (b *rollingBack) plan(
 	return report, withWayBack(err)
 }
 
-// lacksHistory reports whether a machine has failed because it has no script to go back to.
-func lacksHistory(m *fleet.Machine) bool {
-	f, ok := errors.AsType[*core.Failure](m.Err)
-	return ok && f.Code == scripting.NoHistory
-}
-
 // failsAgain reports whether a repetition would fail on a machine as its rollback has. The error
 // then has its own advice.
 func failsAgain(m *fleet.Machine) bool {
 	f, ok := errors.AsType[*core.Failure](m.Err)
-	return ok && f.Code == scripting.Refused || lacksHistory(m) || functionFailure(m.Err) != nil
+	return ok && (f.Code == scripting.Refused || f.Code == scripting.NoHistory) ||
+		functionFailure(m.Err) != nil
 }
 
 // isRepeatedInVain reports whether a repetition of a rollback would change nothing.
 func isRepeatedInVain(f *fleet.Fleet) bool {
 	return slices.ContainsFunc(f.Machines, failsAgain) &&
 		!slices.ContainsFunc(f.Machines, func(m *fleet.Machine) bool {
-			return m.State == fleet.Pending || m.Err != nil && !failsAgain(m)
+			return m.State == fleet.Pending && !f.IsTemplate(m) || m.Err != nil && !failsAgain(m)
 		})
-}
-
-// adviseOnHistory says what becomes of the machines that have no earlier language to go back to.
-func (b *rollingBack) adviseOnHistory(o connect.Options) {
-	if b.version == math.MaxInt64 && slices.ContainsFunc(b.matched(), lacksHistory) {
-		fmt.Fprintln(o.Err, "the machines with no_history keep their version of the language")
-	}
 }
 
 // findWay returns the way to the target. It borrows the scripts that the history of m lacks, unless

@@ -93,7 +93,7 @@ type rollout struct {
 	except      []string // names and patterns of machines to leave out
 	isPlan      bool
 	skipsChecks bool // failed checks are warnings
-	isRollback  bool // there are no waves, and a failure does not stop the others
+	isRollback  bool // there are no waves, and a failure stops only the templates
 	isOfOne     bool // the machines to change must run scripts of one name
 	waits       bool // for conversions
 	waitLimit   time.Duration
@@ -337,12 +337,14 @@ func (r *rollout) change(ctx context.Context, todo []*fleet.Machine) (ok bool, e
 	if !r.isRollback {
 		return r.changeInWaves(ctx, templates, others)
 	}
-	step := fleet.Step{What: "changing the templates", Parallel: r.parallel}
-	if !r.mayGoOn(ctx, r.fleet.Run(ctx, step, templates, r.applyOne)) {
+	// A tenant takes earlier versions from its template, which forgets those that it rolls back.
+	step := fleet.Step{What: "changing", Parallel: r.parallel}
+	r.fleet.Run(ctx, step, others, r.applyOne)
+	if len(templates) > 0 && len(r.failing()) > 0 {
 		return false, nil
 	}
-	step.What = "changing"
-	return r.mayGoOn(ctx, r.fleet.Run(ctx, step, others, r.applyOne)), nil
+	step.What = "changing the templates"
+	return r.mayGoOn(ctx, r.fleet.Run(ctx, step, templates, r.applyOne)), nil
 }
 
 // planOne is examine for a machine of the fleet.
@@ -483,9 +485,6 @@ func (r *rollout) warnOfTemplates(ctx context.Context) {
 // advise says how to go on after a rollout has stopped.
 func (r *rollout) advise(o connect.Options) {
 	changed := r.fleet.Count(fleet.Changed, fleet.Unhealthy, fleet.Unknown)
-	if b, ok := r.operation.(*rollingBack); ok {
-		defer b.adviseOnHistory(o)
-	}
 	defer r.adviseOnFailing(o)
 	switch {
 	case changed == 0:
@@ -509,8 +508,12 @@ func (r *rollout) adviseOnFailing(o connect.Options) {
 	if r.fleet.Count(fleet.Unhealthy) > 0 {
 		tried -= r.fleet.Count(fleet.Pending)
 	}
-	if n := len(failing); n > 0 && n <= maxLeftOut && (n == 1 || 2*n < tried) &&
-		r.fleet.Count(fleet.Pending) > 0 {
+	switch n := len(failing); {
+	case n == 0 || r.fleet.Count(fleet.Pending) == 0:
+	case r.isRollback:
+		fmt.Fprintln(o.Err, "the templates go back last, once no tenant fails; mend those that have "+
+			"failed or leave them out with --except, and repeat the command")
+	case n <= maxLeftOut && (n == 1 || 2*n < tried):
 		fmt.Fprintf(o.Err, "to leave out what has failed, repeat the command with:%s\n",
 			fleet.ExceptSuffix(failing))
 	}

@@ -320,7 +320,7 @@ func TestRollbackWithoutHistoryAdvisesNoRepetition(t *testing.T) {
 	}
 
 	got := f.rollback(t.Context(), "--to-language=9")
-	wantText(t, got.Err, "keep their version of the language", 1)
+	wantText(t, got.Err, "has kept no script for --to-language 9", 1)
 	wantText(t, got.Out+got.Err, "push", 0)
 }
 

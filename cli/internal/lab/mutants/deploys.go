@@ -14,5 +14,11 @@ var deploys = []Mutant{
 		Test: "TestUndoPlanCountsTheTimersAndAnswersSince",
 		Old:  "u.report.TimersSince++",
 		New:  "_ = u",
+	}, {
+		Name: "rollback: the template goes back although a tenant has failed",
+		File: "cli/script/rollout.go", Package: "cli/script",
+		Test: "TestTemplateGoesBackLastAndOnlyWithAllTenants",
+		Old:  "len(templates) > 0 && len(r.failing()) > 0",
+		New:  "false",
 	},
 }
