@@ -216,9 +216,11 @@ type CrashingFunction struct {
 type ScriptCalls struct {
 	Installed Index           `json:"installed_index"` // the entry of the running script
 	Functions []FunctionCalls `json:"functions,omitempty"`
+	// HasRejections says that CallCount.Rejections are counted, as they are since release 0.9.
+	HasRejections bool `json:"has_rejections,omitempty"`
 }
 
-// FunctionCalls counts the calls to a function that the running script has.
+// FunctionCalls counts the calls to a function that the running script has, or has dropped.
 type FunctionCalls struct {
 	Name    string    `json:"name"`
 	Kind    string    `json:"kind"`             // as in CrashingFunction
@@ -232,6 +234,9 @@ type FunctionCalls struct {
 type CallCount struct {
 	Calls   uint64 `json:"calls"`
 	Crashes uint64 `json:"crashes,omitempty"`
+	// Rejections are the calls that have failed for an unknown function, bad arguments or a violated
+	// index, unless the script has raised that code by fail.
+	Rejections uint64 `json:"rejections,omitempty"`
 }
 
 // TimerStatus describes the timers of a script that have failed.

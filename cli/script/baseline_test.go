@@ -108,7 +108,7 @@ func TestOneCrashOfAQuietMachineDelaysOneWaveAndIsNamed(t *testing.T) {
 		began := time.Now()
 		got := f.deploy(shop(2, "assert(n)"))
 		f.wantReached(got, exit.OK, 41)
-		wantText(f.t, got.Err, "had a script error in all calls on t-4; these calls are too few", 1)
+		wantText(f.t, got.Err, "had script errors in all calls on t-4; these calls are too few", 1)
 		if took, want := time.Since(began), (4+maxLooks-1)*defaultObserve; took != want {
 			f.t.Errorf("the push took %v of virtual time, want %v", took, want)
 		}

@@ -9,20 +9,42 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
-// function names a function of a script, and how it is called.
-type function struct{ kind, name string }
+// function names a function of a script, how it is called, and the failures that are compared. Its
+// crashes and its rejections are compared apart, so that neither hides a rise of the other.
+type function struct {
+	kind, name   string
+	ofRejections bool // its core.CallCount has the rejections as Crashes
+}
 
 func (f function) String() string { return fmt.Sprintf("the %s %s", f.kind, f.name) }
 
+// failures names the failures that are compared.
+func (f function) failures() string {
+	if f.ofRejections {
+		return "bad arguments, an unknown name or a violated index"
+	}
+	return "script errors"
+}
+
+// look returns the command that shows those failures.
+func (f function) look() string {
+	if f.ofRejections {
+		return "script stats"
+	}
+	return "script logs"
+}
+
 // health is what the replicas of a machine report about its newest script.
 type health struct {
-	installed  core.Index // the entry that has installed that script; zero: unknown
-	label      string     // core.GroupStatus.Machine
-	ageMS      int64
-	calls      map[function]core.FunctionCalls
-	uncounted  []core.NodeID // the replicas that count no calls, being of a release before 0.8
-	crashing   []function
-	stopped    []string // the maps whose conversion has stopped
+	installed core.Index // the entry that has installed that script; zero: unknown
+	label     string     // core.GroupStatus.Machine
+	ageMS     int64
+	calls     map[function]core.FunctionCalls
+	uncounted []core.NodeID // the replicas that count no calls, being of a release before 0.8
+	crashing  []function
+	stopped   []string // the maps whose conversion has stopped
+
+	// The failed timers, on the replicas that count no rejections. They include those of fail.
 	heldTimers int
 	lostTimers uint64
 }
@@ -54,28 +76,38 @@ func healthsOf(census *directory.Census) map[core.GroupID]*health {
 // add adds the report of a replica.
 func (h *health) add(node core.NodeID, r *directory.Replica) {
 	for _, f := range r.Crashing {
-		h.crashing = append(h.crashing, function{f.Kind, f.Name})
+		h.crashing = append(h.crashing, function{kind: f.Kind, name: f.Name})
 	}
 	h.stopped, h.ageMS = append(h.stopped, r.StoppedConversions...), max(h.ageMS, r.ScriptAgeMS)
-	h.heldTimers, h.lostTimers = max(h.heldTimers, r.Timers.Held), max(h.lostTimers, r.Timers.Lost)
+	if r.Calls == nil || !r.Calls.HasRejections {
+		h.heldTimers, h.lostTimers = max(h.heldTimers, r.Timers.Held), max(h.lostTimers, r.Timers.Lost)
+	}
 	if r.Calls == nil {
 		h.uncounted = append(h.uncounted, node)
 		return
 	}
 	for _, c := range r.Calls.Functions {
-		f := function{c.Kind, c.Name}
-		combine := longer // every replica runs the calls in the log
-		if c.Kind == "query" {
-			combine = sum
+		h.addCalls(function{c.Kind, c.Name, false}, c)
+		if r.Calls.HasRejections {
+			c.Now.Crashes, c.Earlier.Crashes = c.Now.Rejections, c.Earlier.Rejections
+			h.addCalls(function{c.Kind, c.Name, true}, c)
 		}
-		c.Now, c.Earlier = combine(h.calls[f].Now, c.Now), combine(h.calls[f].Earlier, c.Earlier)
-		c.Periods = max(c.Periods, h.calls[f].Periods)
-		h.calls[f] = c
 	}
 }
 
+func (h *health) addCalls(f function, c core.FunctionCalls) {
+	combine := longer // every replica runs the calls in the log
+	if c.Kind == "query" {
+		combine = sum
+	}
+	c.Now, c.Earlier = combine(h.calls[f].Now, c.Now), combine(h.calls[f].Earlier, c.Earlier)
+	c.Periods = max(c.Periods, h.calls[f].Periods)
+	h.calls[f] = c
+}
+
 func sum(a, b core.CallCount) core.CallCount {
-	return core.CallCount{Calls: a.Calls + b.Calls, Crashes: a.Crashes + b.Crashes}
+	a.Calls, a.Crashes, a.Rejections = a.Calls+b.Calls, a.Crashes+b.Crashes, a.Rejections+b.Rejections
+	return a
 }
 
 func longer(a, b core.CallCount) core.CallCount {
@@ -86,14 +118,16 @@ func longer(a, b core.CallCount) core.CallCount {
 }
 
 // traffic says how well a machine would try a new version: by the recent periods in which each of
-// its functions was called, and then by its calls. Calls that crash already would show nothing,
+// its functions was called, and then by its calls. Calls that fail already would show nothing,
 // unless the new version is to mend them.
 func (h *health) traffic(isToMend bool) (periods int, calls uint64) {
-	for _, c := range h.calls {
-		if isToMend {
+	for f, c := range h.calls {
+		switch failed := c.Now.Crashes + c.Now.Rejections; {
+		case f.ofRejections: // the same calls once more
+		case isToMend:
 			periods, calls = periods+c.Periods, calls+c.Now.Calls
-		} else if c.Now.Crashes < c.Now.Calls {
-			periods, calls = periods+c.Periods, calls+c.Now.Calls-c.Now.Crashes
+		case failed < c.Now.Calls:
+			periods, calls = periods+c.Periods, calls+c.Now.Calls-failed
 		}
 	}
 	return periods, calls

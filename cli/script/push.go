@@ -68,8 +68,8 @@ func pushCommand(env connect.Env) *cli.Command {
 			"new script and each on the real state, and exits with 1 if any would end differently.\n" +
 			"SOURCE may then be the data directory of a stopped node, or the URL of scheduled backups.\n\n" +
 			"With a pattern, it plans on all machines that match, and pushes in growing waves until\n" +
-			"one fails or has more script errors. It skips machines that run FILE, so it can be\n" +
-			"repeated.\n\n" +
+			"one fails, or has more failed calls that are no fail of the script. It skips machines\n" +
+			"that run FILE, so it can be repeated.\n\n" +
 			"  raft-client script push kv\n" +
 			"  raft-client script push shop.lua\n" +
 			"  raft-client script push shop.lua --on-machine 'tenant-*'\n" +

@@ -17,8 +17,8 @@ const (
 	suspiciousEvidence = 3
 	clearEvidence      = 9
 
-	// leastOutage is the number of calls that an outage needs while more are awaited. Fewer may be
-	// one bad request that a client repeats.
+	// leastOutage is the number of failed calls that an outage needs while more are awaited, and that
+	// rejections always need. Fewer may be one bad request that a client repeats.
 	leastOutage = 5
 )
 
@@ -29,6 +29,8 @@ type share struct {
 	support  float64 // the number of earlier calls that expected rests on
 
 	outages map[int]outage // by the index of the changed machine
+
+	ofRejections bool // callers can cause these, so a few prove nothing
 }
 
 // outage is the share of one machine on which all calls have crashed, where chance does not explain
@@ -40,7 +42,7 @@ type outage struct {
 }
 
 func (o outage) isClear(isFinal bool) bool {
-	return o.surprise >= clearEvidence && (isFinal || o.now.Calls >= leastOutage)
+	return o.surprise >= clearEvidence && (isFinal && !o.ofRejections || o.now.Calls >= leastOutage)
 }
 
 // shares has the share of each function that was called after the change.
@@ -78,6 +80,7 @@ func sharesOf(changed, waiting []*health) shares {
 			own := share{now: c.Now, expected: float64(c.Now.Calls) * max(filled, ratio(c.Earlier))}
 			s.now, s.support = sum(s.now, c.Now), min(s.support+weight, p.calls)
 			s.expected += own.expected
+			s.ofRejections, own.ofRejections = f.ofRejections, f.ofRejections
 			if parts[f] == nil {
 				parts[f] = map[int]share{}
 			}
@@ -87,6 +90,9 @@ func sharesOf(changed, waiting []*health) shares {
 	for f, s := range all {
 		s.outages = s.outagesIn(parts[f])
 		all[f] = s
+		if p := pasts[f]; f.ofRejections && p.shares == p.machines { // no call has succeeded before
+			delete(all, f)
+		}
 	}
 	return all
 }
@@ -155,5 +161,8 @@ func (s share) isSuspicious() bool {
 // hasRisen reports whether the share clearly exceeds the earlier one. If no more calls are awaited,
 // it is enough that all calls crash and no earlier one did.
 func (s share) hasRisen(isFinal bool) bool {
+	if s.ofRejections && s.now.Crashes < leastOutage {
+		return false
+	}
 	return s.evidence() >= clearEvidence || isFinal && ratio(s.now) == 1 && !s.hasCrashedBefore()
 }

@@ -10,7 +10,7 @@ import (
 // TestUnchangedShareDoesNotRise looks at growing waves of machines whose function crashes as often
 // as before, with few or many calls.
 func TestUnchangedShareDoesNotRise(t *testing.T) {
-	f := function{"command", "f"}
+	f := function{kind: "command", name: "f"}
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		chance := []float64{0.002, 0.02, 0.1, 0.5, 0.9}[seed%5]
@@ -52,7 +52,7 @@ func TestUnchangedShareDoesNotRise(t *testing.T) {
 
 // TestChanceIsNoOutage looks at 1,000 machines with few calls each, which crash as often as before.
 func TestChanceIsNoOutage(t *testing.T) {
-	f, waits := function{"command", "f"}, 0
+	f, waits := function{kind: "command", name: "f"}, 0
 	const seeds = 300
 	for seed := range uint64(seeds) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -84,7 +84,7 @@ func TestChanceIsNoOutage(t *testing.T) {
 }
 
 func TestVerdictOnAShare(t *testing.T) {
-	f := function{"command", "f"}
+	f := function{kind: "command", name: "f"}
 	for name, c := range map[string]struct {
 		earlier, waiting, now [2]uint64 // calls and crashes
 		isSuspicious, isRisen bool

@@ -281,8 +281,9 @@ func (r *rollout) lacksCalls() bool {
 		if len(h.calls) == 0 && len(h.uncounted) > 0 {
 			return true
 		}
-		for f := range h.calls { // it has none that the new version lacks
-			if r.before[m].calls[f].Periods >= steadyPeriods && r.shares[f].now.Calls == 0 {
+		for f := range h.calls {
+			isSteady := !f.ofRejections && r.before[m].calls[f].Periods >= steadyPeriods
+			if isSteady && r.shares[f].now.Calls == 0 {
 				return true
 			}
 		}
@@ -294,7 +295,7 @@ func (r *rollout) lacksCalls() bool {
 func (r *rollout) problems(isFinal bool) map[*fleet.Machine]error {
 	problems := map[*fleet.Machine]error{}
 	functions := slices.SortedFunc(maps.Keys(r.shares), func(a, b function) int {
-		return cmp.Compare(a.String(), b.String())
+		return cmp.Or(cmp.Compare(a.String(), b.String()), cmp.Compare(a.look(), b.look()))
 	})
 	for i, m := range r.watched {
 		h, before := r.changedHealthOf(m), *r.before[m]
@@ -309,8 +310,8 @@ func (r *rollout) problems(isFinal bool) map[*fleet.Machine]error {
 			} else if !s.hasRisen(isFinal) || ratio(h.calls[f].Now) <= ratio(h.calls[f].Earlier) {
 				continue
 			}
-			look, err = "script logs", fmt.Errorf("%v keeps failing with script errors: in %d of %d calls "+
-				"on %s, and in %.3g%% before", f, s.now.Crashes, s.now.Calls, where, 100*s.earlier())
+			look, err = f.look(), fmt.Errorf("%v keeps failing with %s: in %d of %d calls on %s, and in "+
+				"%.3g%% before", f, f.failures(), s.now.Crashes, s.now.Calls, where, 100*s.earlier())
 			break
 		}
 		if h.installed > installedAt(m) {
@@ -387,12 +388,12 @@ func (r *rollout) warnOfGaps() {
 		switch {
 		case s.hasRisen(true): // --skip-checks has warned
 		case s.isSuspicious():
-			doubts = append(doubts, quote.Sprintf("warning: %v had a script error in %d of %d calls, and "+
-				"in %.3g%% before; these calls are too few to tell\n",
-				f, s.now.Crashes, s.now.Calls, 100*s.earlier()))
+			doubts = append(doubts, quote.Sprintf("warning: %v had %s in %d of %d calls, and in %.3g%% "+
+				"before; these calls are too few to tell\n",
+				f, f.failures(), s.now.Crashes, s.now.Calls, 100*s.earlier()))
 		case ratio(s.now) == 1:
-			doubts = append(doubts, quote.Sprintf("warning: %v had a script error in all %d calls, as in "+
-				"the previous version\n", f, s.now.Calls))
+			doubts = append(doubts, quote.Sprintf("warning: %v had %s in all %d calls, as in the previous "+
+				"version\n", f, f.failures(), s.now.Calls))
 		default:
 			var names []string
 			for _, i := range slices.Sorted(maps.Keys(s.outages)) {
@@ -401,8 +402,8 @@ func (r *rollout) warnOfGaps() {
 				}
 			}
 			if len(names) > 0 {
-				doubts = append(doubts, quote.Sprintf("warning: %v had a script error in all calls on %s; "+
-					"these calls are too few to tell\n", f, fleet.Some(names)))
+				doubts = append(doubts, quote.Sprintf("warning: %v had %s in all calls on %s; these calls are "+
+					"too few to tell\n", f, f.failures(), fleet.Some(names)))
 			}
 		}
 	}

@@ -149,7 +149,7 @@ func TestPushSaysThatAFunctionStillCrashesInAllCalls(t *testing.T) {
 	withTraffic(t, 20, "", func(i int) bool { return i == 1 }, time.Second, func(f tenants) {
 		f.wantReached(f.deploy(shop(2, alwaysCrashes), "--skip-checks"), exit.OK, 21)
 		got := f.deploy(shop(3, alwaysCrashes))
-		wantText(f.t, got.Err, "warning: the command put had a script error in all", 1)
+		wantText(f.t, got.Err, "warning: the command put had script errors in all", 1)
 	})
 }
 
@@ -283,7 +283,7 @@ func TestProblemsOfManyUnchangedMachinesCountOnlyIfCommon(t *testing.T) {
 		f.Add(t, "t-99", "", app(1, ""), directory.Ready)
 		f.AdjustReplica = func(r *directory.Replica) {
 			if strings.HasPrefix(r.Name, troubled) {
-				r.Timers.Held = 1
+				problems["conversion"](r)
 			}
 		}
 		if got := f.push(t.Context(), app(2, "")); got.Code != code {
@@ -306,8 +306,10 @@ func TestHealthCountsEachCallOnce(t *testing.T) {
 		replica(2, 9, 10, 0),    // it has restarted before the push
 		replica(3, 9, 8, 50),
 	}})[0]
-	for kind, want := range map[string]string{"command": "{10 1} {50 0}", "query": "{18 2} {50 0}"} {
-		if c := h.calls[function{kind, "f"}]; fmt.Sprint(c.Now, c.Earlier) != want {
+	for kind, want := range map[string]string{
+		"command": "{10 1 0} {50 0 0}", "query": "{18 2 0} {50 0 0}",
+	} {
+		if c := h.calls[function{kind: kind, name: "f"}]; fmt.Sprint(c.Now, c.Earlier) != want {
 			t.Errorf("%s: got %+v, want %s", kind, c, want)
 		}
 	}

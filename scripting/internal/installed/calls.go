@@ -2,7 +2,9 @@ package installed
 
 import (
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 )
@@ -26,10 +28,23 @@ func (i *Script) Bind(
 	case kind == script.Query && i.types != nil: // comments have no effect on commands
 		c.ReadTextsIn(i.Language, f)
 	}
-	if request, err = c.Bind(f.Parameters); err != nil {
+	plain, err := c.Bind(f.Parameters)
+	if err != nil {
+		countRejection(i.Recorder, kind, request)
 		return nil, script.Failed(script.BadArguments, err.Error()).Failure
 	}
-	return request, nil
+	return plain, nil
+}
+
+// countRejection counts a call, plain or by name, whose arguments keep it from the script.
+func countRejection(r *stats.Recorder, kind script.Kind, call []byte) {
+	as := stats.Command
+	if kind == script.Query {
+		as = stats.Query
+	}
+	for f := range calls.Functions(call, kind == script.Query) {
+		r.Reject(as, script.Text(f.Name))
+	}
 }
 
 // Query answers a query of the script in s, whether its arguments have names or positions.
@@ -47,10 +62,10 @@ func (i *Script) Query(
 // CheckTypes returns a failure if the arguments of a call, plain or by name, do not have the types
 // that the script asks for.
 func (i *Script) CheckTypes(kind script.Kind, call []byte) *core.Failure {
-	return i.types.check(kind, call)
+	return i.types.check(i.Recorder, kind, call)
 }
 
 // CheckCommand is CheckTypes for each function that a command runs.
 func (i *Script) CheckCommand(command []byte) *core.Failure {
-	return i.types.checkCommand(command)
+	return i.types.checkCommand(i.Recorder, command)
 }

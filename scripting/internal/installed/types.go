@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/rowtype"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
@@ -72,7 +73,9 @@ func (t *typeTable) attach(s *script.Script) {
 	if t == nil {
 		return
 	}
-	s.CheckQuery = func(data []byte) *core.Failure { return t.check(script.Query, data) }
+	s.CheckQuery = func(data []byte) *core.Failure {
+		return t.check(s.Counter.Recorder(), script.Query, data)
+	}
 	for name := range s.Lookups { // which take any string without calling CheckQuery
 		if key := t[script.Query][name].Annotation(0).Type; key != "" && key != "string" {
 			delete(s.Lookups, name)
@@ -81,7 +84,7 @@ func (t *typeTable) attach(s *script.Script) {
 }
 
 // checkCommand returns a failure if a function that a command runs gets arguments of other types.
-func (t *typeTable) checkCommand(command []byte) *core.Failure {
+func (t *typeTable) checkCommand(r *stats.Recorder, command []byte) *core.Failure {
 	if t == nil {
 		return nil
 	}
@@ -93,7 +96,7 @@ func (t *typeTable) checkCommand(command []byte) *core.Failure {
 		if t[kind][string(f.Name)] == nil {
 			continue
 		}
-		if failure := t.check(kind, f.Call); failure != nil {
+		if failure := t.check(r, kind, f.Call); failure != nil {
 			return failure
 		}
 	}
@@ -101,7 +104,8 @@ func (t *typeTable) checkCommand(command []byte) *core.Failure {
 }
 
 // check returns a failure if the arguments of a call, plain or by name, do not have their types.
-func (t *typeTable) check(kind script.Kind, data []byte) *core.Failure {
+// It counts the failure in r, which may be nil.
+func (t *typeTable) check(r *stats.Recorder, kind script.Kind, data []byte) *core.Failure {
 	if t == nil {
 		return nil
 	}
@@ -109,7 +113,11 @@ func (t *typeTable) check(kind script.Kind, data []byte) *core.Failure {
 		c, _ := byname.Decode(data) // the script refuses a call that cannot be bound
 		data, _ = c.Bind(t[kind][string(name)].Parameters)
 	}
-	return checkCall(t[kind], data)
+	failure := checkCall(t[kind], data)
+	if failure != nil {
+		countRejection(r, kind, data)
+	}
+	return failure
 }
 
 func checkCall(functions map[string]*typedFunction, data []byte) *core.Failure {

@@ -15,6 +15,7 @@ func (s *interpreter) failure(p *sandbox.Problem) core.Result {
 		code, ok1 := fields.RawGetString("code").(lua.LString)
 		message, ok2 := fields.RawGetString("message").(lua.LString)
 		if ok1 && ok2 && script.IsCode(string(code)) {
+			s.Choose(string(code))
 			return script.Failed(string(code), string(message))
 		}
 	}

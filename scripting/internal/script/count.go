@@ -1,6 +1,8 @@
 package script
 
 import (
+	"strings"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -27,12 +29,27 @@ func (s *Script) Count(steps int64, f *core.Failure) {
 	switch {
 	case f == nil || s.Wait != nil:
 		s.Counter.End(steps)
+	case isRejection(f.Code) && f.Code != s.chosen:
+		s.Counter.Rejected(steps, f.Code)
 	case f.Code != Error && f.Code != Limit:
 		s.Counter.Refused(steps, f.Code)
 	case f.Code == Limit && s.IsAbandoned():
 		s.Counter.Refused(steps, abandoned)
 	default:
 		s.Counter.Crashed(steps, f)
+	}
+	s.chosen = ""
+}
+
+// isRejection reports whether the machine raises a code for a call that does not suit the script.
+func isRejection(code string) bool {
+	return code == UnknownCommand || code == UnknownQuery || code == BadArguments || code == Duplicate
+}
+
+// Choose notes that the script itself has raised a code in the current call. It does not keep code.
+func (s *Script) Choose(code string) {
+	if s.Counter != nil && isRejection(code) {
+		s.chosen = strings.Clone(code)
 	}
 }
 

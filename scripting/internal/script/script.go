@@ -71,6 +71,7 @@ type Script struct {
 	Effects *effects.Store // the command's effects; nil if it may have none
 	Caller                 // the caller of the command or query
 	IsTimer bool           // the machine itself called the command, which may be internal
+	chosen  string         // see Choose
 	IsQuery bool           // a query is running
 	Clock   Clock          // for a query
 	Request *core.Request  // the query's request; nil: it is never abandoned
@@ -348,6 +349,7 @@ func (s *Script) Answer(kind Kind, c *Call, err error) core.Result {
 	case s.Commands == nil:
 		return NotInstalled()
 	case !ok:
+		s.Counter.Unknown(Clip(Text(c.Name), state.MaxName))
 		return Failed(unknown,
 			fmt.Sprintf("%s has no '%s'", s.Name, Clip(string(c.Name), state.MaxName)))
 	case c.Arguments > f.Parameters && !f.Variadic:

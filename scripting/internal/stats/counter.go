@@ -64,6 +64,9 @@ type event struct {
 	weight int // the calls that took stands for
 	took   time.Duration
 	isNote bool // line is no crash, although it has a code
+
+	isRejection bool   // the script has not chosen the refusal; see core.CallCount
+	unknown     string // the name that was called, if the script lacks it
 }
 
 // Script is what a Counter needs to know of a script.
@@ -94,6 +97,7 @@ type Counter struct {
 
 	current   *tally // nil: no call is running
 	traceback []string
+	unknown   string // see Unknown
 }
 
 // Enter is called before the calls of an entry.
@@ -117,7 +121,7 @@ func (c *Counter) beginSpan(e *core.Entry) {
 	}
 }
 
-// Begin is called before a call, and End, Refused or Crashed after it.
+// Begin is called before a call, and End, Refused, Rejected or Crashed after it.
 func (c *Counter) Begin(kind Kind, name string) {
 	if kind == Query && c.index != 0 {
 		kind = LoggedQuery
@@ -136,6 +140,29 @@ func (c *Counter) Refused(steps int64, code string) {
 	t := c.end(steps)
 	t.streak = 0
 	c.add(event{of: t, code: code})
+}
+
+// Rejected is Refused for a failure that the script has not chosen.
+func (c *Counter) Rejected(steps int64, code string) {
+	t := c.end(steps)
+	t.streak = 0
+	c.add(event{of: t, code: code, isRejection: true, unknown: c.unknown})
+	c.unknown = ""
+}
+
+// Unknown notes the name of the current call, which the script lacks. A nil Counter does nothing.
+func (c *Counter) Unknown(name string) {
+	if c != nil && c.current != nil {
+		c.unknown = strings.Clone(name)
+	}
+}
+
+// Recorder returns the Recorder of c. A nil Counter returns nil.
+func (c *Counter) Recorder() *Recorder {
+	if c == nil {
+		return nil
+	}
+	return c.recorder
 }
 
 // Crashed counts a call that has ended in an error of the script, or at a limit.

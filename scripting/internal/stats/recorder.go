@@ -31,6 +31,7 @@ type Recorder struct {
 	logTime   int64 // of the entry at through
 	installed core.Index
 	rows      map[key]*row
+	dropped   map[key]*health // of called functions that the script lacks; at most MaxFunctions
 	lines     lines
 
 	installedAt time.Time // when this process began to run the script of installed
@@ -46,7 +47,7 @@ type row struct {
 
 // NewRecorder returns an empty Recorder.
 func NewRecorder() *Recorder {
-	r := &Recorder{began: time.Now(), rows: map[key]*row{}}
+	r := &Recorder{began: time.Now(), rows: map[key]*row{}, dropped: map[key]*health{}}
 	r.lines.sequence = uint64(r.began.UnixMicro()) // so that it rises across restarts
 	r.Tick(r.began)
 	return r
@@ -81,9 +82,17 @@ func (r *Recorder) Install(s Script, index core.Index) {
 		return
 	}
 	r.installed, r.installedAt = index, time.Now()
+	maps.DeleteFunc(r.dropped, func(k key, h *health) bool {
+		*h = h.next(r.timeOf(k.kind, r.now.Load()))
+		return h.earlier.Calls == 0 || s.Declares(k.kind, k.name)
+	})
 	maps.DeleteFunc(r.rows, func(k key, w *row) bool {
 		w.health = w.health.next(r.timeOf(k.kind, r.now.Load()))
-		return k.name != Other && !s.Declares(k.kind, k.name)
+		isDropped := k.name != Other && !s.Declares(k.kind, k.name)
+		if isDropped && len(r.dropped) < MaxFunctions {
+			r.dropped[k] = new(w.health)
+		}
+		return isDropped
 	})
 }
 
@@ -109,6 +118,7 @@ func (r *Recorder) Restore(at core.Index) {
 	if at > r.from {
 		r.from, r.since = at, 0
 		maps.DeleteFunc(r.rows, func(k key, _ *row) bool { return k.kind.IsLogged() })
+		maps.DeleteFunc(r.dropped, func(k key, _ *health) bool { return k.kind.IsLogged() })
 	}
 }
 
@@ -144,6 +154,9 @@ func (r *Recorder) record(c *Counter) {
 		if counts && !e.isNote {
 			w.countEvent(e, at)
 		}
+		if e.isRejection && isCurrent {
+			r.countRejection(w, e, at)
+		}
 		if e.line != nil {
 			r.lines.add(e.line)
 		}
@@ -168,6 +181,15 @@ func (r *Recorder) record(c *Counter) {
 	}
 	if c.lost {
 		r.lines.lose(c.index)
+	}
+}
+
+// countRejection counts a rejection under the name that was called. w is the row of the event.
+func (r *Recorder) countRejection(w *row, e *event, at int64) {
+	if h := r.dropped[key{e.unknown, e.of.kind}]; h != nil {
+		h.turnedAway(at)
+	} else {
+		w.health.rejected(at)
 	}
 }
 

@@ -27,6 +27,12 @@ func (b *binding) request() []byte {
 	return b.plain
 }
 
+// isForMachine reports whether the machine gets a call although bind has returned an error. The
+// machine counts such calls, so that a push notices a version that has lost a parameter.
+func (b binding) isForMachine(err error) bool {
+	return b.isNamed && errors.Is(err, api.ErrMalformed)
+}
+
 // bind binds a call. The description at hand may be outdated, so it is only trusted to let a call
 // pass whose meaning does not depend on it. Otherwise the cluster is asked.
 func (x *exchange) bind(c byname.Call, isQuery bool) (binding, error) {
@@ -93,16 +99,16 @@ func (x *exchange) machineBinds(d core.Description, isQuery bool) bool {
 
 // doNamed carries out a command with named arguments.
 func (x *exchange) doNamed(c byname.Call) (core.Reply, error) {
-	b, err := x.bind(c, false)
-	// An earlier script may have carried the command out. The machine looks for the key first.
-	mayRepeat := b.isNamed && x.options.Key != "" && errors.Is(err, api.ErrMalformed)
-	if err != nil && !mayRepeat {
-		return core.Reply{}, err
+	b, unbound := x.bind(c, false)
+	if unbound != nil && !b.isForMachine(unbound) {
+		return core.Reply{}, unbound
 	}
 	reply, err := x.do(core.RequestCommand, b.request())
 	f, isRefused := errors.AsType[*core.Failure](err)
 	switch {
 	case !isRefused || !b.isNamed:
+	case unbound != nil && x.options.Key == "": // with a key, an earlier script may have answered
+		return core.Reply{}, unbound
 	case f.Code == "key_reused" && b.plain != nil: // perhaps by this command, in its plain form
 		return x.do(core.RequestCommand, b.plain)
 	case reserved.LacksCommand(f, byname.Name):

@@ -92,3 +92,14 @@ func TestNamedCommandOutlivesChangesOfTheLanguage(t *testing.T) {
 	l.apply(scripting.EncodeRollback(l.hash()))
 	l.wantPay("from=ann&to=bob", "ann pays bob")
 }
+
+func TestMachineCountsACallWithAnUnknownName(t *testing.T) {
+	l := newLagging(t, scripting.NewestLanguage)
+	recorder := l.machine.Recorder()
+	l.wantPay("from=ann&to=bob", "ann pays bob")
+	l.wantPay("payer=ann", `"error":"malformed"`)
+	want := core.CallCount{Calls: 2, Rejections: 1}
+	if got := recorder.Calls().Functions; len(got) != 1 || got[0].Now != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -65,6 +65,9 @@ func (x *exchange) encodeQuery(name string, a arguments) ([]byte, error) {
 		return a.inOrder(name), nil
 	}
 	b, err := x.bind(byname.Call{Function: name, Arguments: a.named}, true)
+	if b.isForMachine(err) {
+		_, _ = x.do(core.RequestQuery, b.request()) // it fails for the same reason
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -20,5 +20,29 @@ var deploys = []Mutant{
 		Test: "TestTemplateGoesBackLastAndOnlyWithAllTenants",
 		Old:  "len(templates) > 0 && len(r.failing()) > 0",
 		New:  "false",
+	}, {
+		Name: "push: rejected calls do not count",
+		File: "cli/script/health.go", Package: "cli/script",
+		Test: "TestPushStopsIfCallsAreRejected",
+		Old:  "h.addCalls(function{c.Kind, c.Name, true}, c)",
+		New:  "_ = c",
+	}, {
+		Name: "push: a fail counts as a rejection",
+		File: "scripting/internal/script/count.go", Package: "cli/script",
+		Test: "TestPushStopsIfCallsAreRejected",
+		Old:  "isRejection(f.Code) && f.Code != s.chosen",
+		New:  "isRejection(f.Code)",
+	}, {
+		Name: "push: one typo stops it",
+		File: "cli/script/shares.go", Package: "cli/script",
+		Test: "TestTyposStopNoPush",
+		Old:  "s.ofRejections && s.now.Crashes < leastOutage",
+		New:  "false",
+	}, {
+		Name: "push: a held timer stops it on every node",
+		File: "cli/script/health.go", Package: "cli/script",
+		Test: "TestHeldTimerCountsOnlyOnNodesThatCountNoRejections",
+		Old:  "r.Calls == nil || !r.Calls.HasRejections",
+		New:  "true",
 	},
 }
