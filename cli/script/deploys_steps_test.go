@@ -18,7 +18,7 @@ func (w *world) step() {
 	draw(w, []func(){
 		w.release, w.release, w.release, w.release, w.release, w.release, w.repeatPush, w.pushHarm,
 		w.rollBack, w.rollBack, w.rollBack, w.signUp, w.signUp, w.restore, w.restore, w.withdraw,
-		w.withdraw,
+		w.withdraw, w.regret,
 	})()
 }
 
@@ -142,9 +142,6 @@ func (w *world) deployed(r *release, target string, jumps bool) {
 		if w.runs(name) != r {
 			w.fail("the push has succeeded, but %s runs %v", name, w.runs(name))
 		}
-		if kept := w.kept(name); r.kind == "scale" && len(w.amounts[name]) > 0 && len(kept) > 1 {
-			w.migrateTwice(r, name)
-		}
 	}
 	w.events["push "+wayTo(target)]++
 	if jumps {
@@ -164,22 +161,58 @@ func (w *world) deployed(r *release, target string, jumps bool) {
 
 const stayedMigrated = "the data has stayed migrated"
 
-// migrateTwice rolls a machine back without the function rollback, and pushes r again. That spoils
-// the amounts, so it works on a copy.
-func (w *world) migrateTwice(r *release, name string) {
-	w.Add(w.t, "copy", "", r.source, directory.Ready)
-	defer w.Set("copy", directory.Dropped)
-	w.must(w.Machine("copy").Restore(bytes.NewReader(w.snapshot(name))))
-	w.Around = nil
-	run := func(words ...string) connecttest.Outcome {
-		words = append(append([]string{"script"}, words...), "--skip-checks", "--on-machine=copy")
-		return w.Run(w.t.Context(), New, words...)
+// regret ships a migrate that is not repeatable, rolls it back without the function rollback, and
+// pushes it again. It then restores the tenants, after which the same push must succeed.
+func (w *world) regret() {
+	good := w.head()
+	w.deploy(good, allTenants, 0)
+	earlier := map[string]backup{}
+	for _, name := range w.tenants() {
+		earlier[name] = w.backupOf(name)
 	}
-	run("rollback", "--skip-function")
-	if got := run("push", w.file(r)); !strings.Contains(got.Err, stayedMigrated) {
-		w.fail("%s migrates twice to %v, without a warning: %+v", name, r, got)
+	r := good.next(good.version+1, "scale", false, w.oneIn(2))
+	w.tell("release %v", r)
+	w.deploy(r, allTenants, 0)
+	if w.runs(w.template) == r && w.oneIn(2) {
+		w.signUp()
 	}
-	w.events["repeated migrate"]++
+	target := draw(w, []string{allTenants, draw(w, w.tenants())})
+	w.migrated = w.machines(target)
+	w.run(0, "script", "rollback", "--skip-function", "--to", fmt.Sprint(good.version), "--on-machine",
+		target)
+	if target == allTenants && w.oneIn(2) {
+		r = r.next(r.version+1, "plain", true, true)
+		w.tell("release %v", r)
+	}
+	w.pushOnMigrated(r, good, target, earlier)
+	for _, name := range w.migrated {
+		if b, ok := earlier[name]; ok {
+			w.load(b)
+		} else if name != w.template {
+			w.drop(name)
+		}
+	}
+	w.migrated = nil
+	w.deploy(r, allTenants, 0)
+}
+
+// pushOnMigrated pushes a release whose migrate must not run on the tenants that have gone back to
+// good with their rows. Those without an earlier backup have signed up since.
+func (w *world) pushOnMigrated(r, good *release, target string, earlier map[string]backup) {
+	at := slices.IndexFunc(w.migrated, func(name string) bool {
+		return w.runs(name) == good && len(w.amounts[name]) > 0
+	})
+	if at < 0 {
+		return
+	}
+	got := w.run(0, "script", "push", w.file(r), "--on-machine", target)
+	if got.Code != exit.Refused || !strings.Contains(got.Out, stayedMigrated) {
+		w.fail("%v is not refused, although %s has its migration", r, w.migrated[at])
+	}
+	w.events["repeated migrate refused"]++
+	if _, ok := earlier[w.migrated[at]]; !ok {
+		w.events["migrate of a new tenant refused"]++
+	}
 }
 
 // gaps reports whether a push of r may have a reason to speak of a skipped version, and whether a
@@ -424,10 +457,12 @@ func (w *world) snapshot(name string) []byte {
 }
 
 func (w *world) backUp() {
-	name := draw(w, w.tenants())
+	w.backups = append(w.backups, w.backupOf(draw(w, w.tenants())))
+}
+
+func (w *world) backupOf(name string) backup {
 	w.tell("%s is backed up on %v", name, w.runs(name))
-	amounts := maps.Clone(w.amounts[name])
-	w.backups = append(w.backups, backup{name, w.runs(name), amounts, w.snapshot(name)})
+	return backup{name, w.runs(name), maps.Clone(w.amounts[name]), w.snapshot(name)}
 }
 
 func (w *world) restore() { w.restoreFrom(draw(w, w.backups)) }

@@ -42,7 +42,8 @@ var wantedEvents = []string{
 	"skip refused by name", "skip refused by pattern", "skip warned of", "skip covered",
 	"advised command", "rollback by name", "rollback by pattern", "interrupted rollback",
 	"rollback with a function", "rollback of a new field", "rollback of a new tenant",
-	"rollback refused", "sign-up", "restore", "conversion half done", "repeated migrate",
+	"rollback refused", "sign-up", "restore", "conversion half done",
+	"repeated migrate refused",
 	"restore of a version that was rolled back", "restore of a number that was used again",
 	"advised rollback", "withdrawn version in a history",
 }
@@ -55,7 +56,7 @@ var wantedEvents = []string{
 //   - A harmful version is refused. A right one is installed, at the latest after the commands
 //     that its refusal advises. These install no version that was rolled back.
 //   - A push speaks of a skipped version only if there may be one.
-//   - A push warns of a migrate that would run twice, and of no other.
+//   - A push is refused for a migrate that would run twice, and for no other.
 //   - A rollback is refused only if rows would not fit, or if no machine has kept the script.
 func TestDeploysAgainstAModel(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // loading scripts makes much garbage
@@ -101,7 +102,8 @@ type world struct {
 	amounts  map[string]map[string]int // by machine and key; the template has none
 	releases map[string]*release       // by hash
 	backups  []backup
-	spoiled  string // a tenant whose rows are wrong, because the operator has skipped the checks
+	spoiled  string   // a tenant whose rows are wrong, because the operator has skipped the checks
+	migrated []string // machines whose rows a rollback has left in a later scale
 	signUps  int
 	worked   int // steps of conversions so far
 }
@@ -207,7 +209,7 @@ func (w *world) work(machine string) bool {
 // check compares all rows with the model, and updates one row of each machine.
 func (w *world) check() {
 	for _, name := range w.tenants() {
-		if name == w.spoiled {
+		if name == w.spoiled || slices.Contains(w.migrated, name) {
 			continue
 		}
 		amounts, want := w.amounts[name], ""
@@ -272,7 +274,7 @@ func (w *world) run(cutAt int, words ...string) connecttest.Outcome {
 			w.fail("a plan or refusal has changed a machine: got %s, want %s", w.state(true), rows)
 		}
 	}
-	if strings.Contains(got.Err, stayedMigrated) {
+	if w.migrated == nil && strings.Contains(got.Out+got.Err, stayedMigrated) {
 		w.fail("false alarm: each rollback has taken its migration back")
 	}
 	w.check()

@@ -27,12 +27,17 @@ func (a answer) isUnchecked() bool {
 	return strings.HasPrefix(outcome, notChecked)
 }
 
-// checkOnCopy asks reserved.Invariant, and sets c.onCopy.
-func (c *change) checkOnCopy(ctx context.Context, arguments ...any) (answer, error) {
+// queryPatiently is query for one that may work on a copy of the state.
+func (c *change) queryPatiently(ctx context.Context, data []byte, err error) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(eval.Patience, c.options.Timeout))
 	defer cancel()
+	return c.query(ctx, data, err)
+}
+
+// checkOnCopy asks reserved.Invariant, and sets c.onCopy.
+func (c *change) checkOnCopy(ctx context.Context, arguments ...any) (answer, error) {
 	data, err := scripting.EncodeCall(reserved.Invariant, arguments...)
-	checked, err := c.query(ctx, data, err)
+	checked, err := c.queryPatiently(ctx, data, err)
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownQuery {
 		checked, err = answer{
 			"verdict": reserved.InvariantUnchecked, "why": "the node is of a release up to 0.7",

@@ -129,7 +129,7 @@ func TestRefusedRollbackNamesItsFunction(t *testing.T) {
 				}
 				f.wantOnLedger(target, "rollback --to=1", exit.Refused, advice)
 				got := f.on(target, "rollback", "--to=1", "--skip-function", "--plan")
-				wantText(t, f.must(got)+got.Err, "the data stays as version 2 has converted", 1)
+				wantText(t, f.must(got)+got.Err, "the data stays as it was converted", 1)
 
 				f.must(f.calls("t-1", "put", "b", "1"))
 				got = f.on(target, "rollback", "--to=1", "--skip-function")

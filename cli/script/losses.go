@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/migrated"
 	"github.com/tidelock-raft/tidelock/cli/internal/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -24,17 +26,24 @@ func (c *change) warnOfSource() {
 }
 
 // warnOfLosses prints what the change would lose or hold up. It is called just before the entry.
+// It refuses a migrate that would change migrated data again.
 func (c *change) warnOfLosses(ctx context.Context) error {
 	if c.isPlanned {
 		return nil
 	}
 	data, err := scripting.EncodeCall(reserved.Losses, c.src.Name, string(c.src.Text), c.language)
-	losses, err := c.query(ctx, data, err)
+	losses, err := c.queryPatiently(ctx, data, err)
 	if _, isRefused := errors.AsType[*core.Failure](err); isRefused {
 		return nil // the entry is refused too, or the node is of a release up to 0.3
 	}
 	warnings, _ := losses["warnings"].([]any)
 	notes, _ := losses["notes"].([]any)
+	if at := slices.IndexFunc(notes, migrated.IsNote); at >= 0 && !c.skipsChecks {
+		if err := c.checkUndone(ctx, data, notes[at]); err != nil {
+			return err
+		}
+		notes = slices.DeleteFunc(notes, migrated.IsNote)
+	}
 	if c.options.JSON { // programs of earlier releases expect nothing more on standard error
 		c.notes, notes = append(c.notes, notes...), nil
 	}
@@ -44,6 +53,20 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// checkUndone refuses to repeat a migration, unless an undo has taken it back.
+func (c *change) checkUndone(ctx context.Context, losses []byte, note any) error {
+	isUndone, err := migrated.IsUndone(ctx, c.options, losses)
+	if isUndone || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		note = fmt.Sprintf("%v; the log could not be searched for an undo (%v)", note, err)
+	}
+	return &core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("%v; nothing has changed; "+
+		"take back the earlier push with log undo or, if the data is not migrated, add --skip-checks",
+		note)}
 }
 
 // note prints a warning or, for a program, leaves it to withNotes.

@@ -3,7 +3,6 @@ package script
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -79,9 +78,6 @@ func (c *change) rollback(
 			if err := verify(); err != nil {
 				return nil, err
 			}
-			if skips {
-				c.warnOfSkippedFunction(running)
-			}
 			return last()
 		})
 	case skips:
@@ -92,16 +88,6 @@ func (c *change) rollback(
 		return nil, err
 	}
 	return last()
-}
-
-// warnOfSkippedFunction says what the function rollback would have prevented. The machine's own
-// warnings assume that it is called.
-func (c *change) warnOfSkippedFunction(running answer) {
-	if source, _ := running["source"].(string); strings.Contains(source, "rollback") {
-		c.note(fmt.Sprintf("without the function rollback, the data stays as version %d has converted "+
-			"or migrated it; a second push of it runs its migrate on that data again",
-			running.number("version")))
-	}
 }
 
 // functionFailure returns the failure of a function rollback in err, or nil.

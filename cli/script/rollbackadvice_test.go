@@ -9,59 +9,13 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-func TestPushWarnsOfAMigrationThatARollbackHasLeft(t *testing.T) {
-	const (
-		each    = "for k, n in rows:pairs() do rows:set(k, n * 100) end"
-		scales  = "migrate = function(from) if from < 2 then " + each + " end end,"
-		idle    = "migrate = function(from) if from < 1 then " + each + " end end,"
-		undoes  = "rollback = function() rows:set('a', 5) end,"
-		warning = "version 2 was rolled back, and the data has stayed migrated"
-	)
-	for name, c := range map[string]struct {
-		first, flag string
-		version     int
-		second      string
-		want        int
-	}{
-		"same file":            {scales, "", 2, scales, 1},
-		"later version":        {scales, "", 7, scales, 1},
-		"function is left out": {scales + undoes, "--skip-function", 2, scales + undoes, 1},
-		"taken back":           {scales + undoes, "", 2, scales + undoes, 0},
-		"first had no work":    {idle, "", 2, scales, 0},
-		"second has no work":   {scales, "", 3, idle, 0},
-		"second has none":      {scales, "", 3, "", 0},
-	} {
-		for _, target := range []string{"t-1", "t-*"} {
-			t.Run(name+" on "+target, func(t *testing.T) {
-				f := tenants{new(connecttest.Fleet), t}
-				f.AddIn(t, "t-1", typedApp(1, "integer", ""), 12)
-				f.must(f.calls("t-1", "put", "a", "5"))
-				f.must(f.push(t.Context(), typedApp(2, "integer", c.first)))
-				back := f.on(target, strings.Fields("rollback --to=1 "+c.flag)...)
-				f.must(back)
-				if c.want > 0 {
-					wantText(t, back.Err, "runs its migrate on that data again", 1)
-				}
-				file := script(t, typedApp(c.version, "integer", c.second))
-				for _, flag := range []string{"--plan", "--wait"} {
-					got := f.on(target, "push", file, flag)
-					f.must(got)
-					wantText(t, got.Err, warning, c.want)
-				}
-				wantText(t, f.push(t.Context(), typedApp(8, "integer", "migrate = function() "+each+
-					" end,")).Err, warning, 0)
-			})
-		}
-	}
-}
-
 func TestRollbackOfAConversionWarnsUnlessItsFunctionUsesTheMap(t *testing.T) {
 	const converts = "convert = { rows = function(n) return n end },"
 	for _, c := range []struct{ function, flag, want string }{
 		{"", "", "stay in the new form;"},
 		{"rollback = function() end,", "", "stay in the new form unless"},
 		{"rollback = function() rows:set('a', 5) end,", "", ""},
-		{"rollback = function() rows:set('a', 5) end,", "--skip-function", "stays as version 2 has"},
+		{"rollback = function() rows:set('a', 5) end,", "--skip-function", "stays as it was converted"},
 	} {
 		f := tenants{new(connecttest.Fleet), t}
 		f.AddIn(t, "t-1", typedApp(1, "integer", ""), 12)

@@ -168,13 +168,6 @@ func (b *rollingBack) planWay(
 	} else {
 		report, err = verify()
 	}
-	if err == nil && b.skips {
-		c.warnOfSkippedFunction(running)
-		for i, between := range sources[:len(sources)-1] {
-			version := w.scripts[i]["version"]
-			c.warnOfSkippedFunction(answer{"source": string(between.Text), "version": version})
-		}
-	}
 	if err != nil || hasBuilds && len(sources) == 1 { // run has warned
 		return report, err
 	}

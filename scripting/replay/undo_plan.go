@@ -177,6 +177,23 @@ func (u *Undo) Progress() Plan {
 	return p
 }
 
+// HasReversedMigration reports whether the selected entries have migrated rows, and undos in the
+// played entries have taken back all of that. No undo takes back a timer or a request.
+func (u *Undo) HasReversedMigration() bool {
+	u.followScript()
+	hasRows := false
+	for _, t := range u.ordered {
+		if t.by.kind != Migration {
+			continue
+		}
+		hasRows = true
+		if t.restored == nil && !t.isSame() {
+			return false
+		}
+	}
+	return hasRows && u.report.Timers+u.report.Requests == 0
+}
+
 // HasRestored reports whether the undo has written a state.value.
 func (u *Undo) HasRestored(v Value) bool {
 	t := u.targets[journal.Row{Collection: v.Name, Key: script.Text(u.script.Single)}]

@@ -135,3 +135,28 @@ func TestUndoPlanCountsTheTimersAndAnswersSince(t *testing.T) {
 		t.Errorf("got %d timers and %d answers, want 1 of each", p.TimersSince, p.AnswersSince)
 	}
 }
+
+func TestOnlyAWholeUndoReversesAMigration(t *testing.T) {
+	const scales = "migrate = function() for k, n in rows:pairs() do rows:set(k, n * 100) end end,"
+	for _, isWrittenSince := range []bool{false, true} {
+		r := newUndoRig(t, undoShop(1, "", ""), scripting.NewestLanguage)
+		r.call("put", "a", 1)
+		r.call("put", "b", 2)
+		push := undoOf(r.push(undoShop(2, "", scales)))
+		r.rollBack()
+		if isWrittenSince {
+			r.call("put", "b", 201)
+		}
+		isReversed := func() bool {
+			run := r.begin(push)
+			_, err := run.plan()
+			r.check(err)
+			return run.HasReversedMigration()
+		}
+		before := isReversed()
+		r.mustUndo(push, true)
+		if after := isReversed(); before || after == isWrittenSince {
+			t.Errorf("with a later write %t: got %t, and after the undo %t", isWrittenSince, before, after)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/current"
@@ -46,6 +47,42 @@ func migrate(
 			FailsAfterMigrate+f.Message+"; nothing has changed").Failure
 	}
 	return nil
+}
+
+// MigrateAgain runs migrate once more on a copy that ChangeCopy has changed, with the same time and
+// randomness. It names something that this run has changed, or returns an empty string.
+func (t *Trial) MigrateAgain(
+	e *core.Entry, space *state.Space, fx *effects.Store,
+) (changed string, f *core.Failure) {
+	t.s.ContinueDraws(t.old) // which has drawn nothing
+	mark, timers := space.Mark(), fx.TimerBytes()
+	if f := callWithVersion(t.s, e, space, fx, script.Migrate, t.old.Version).Failure; f != nil {
+		return "", f
+	}
+	type row struct{ collection, key string }
+	names, isSeen := space.Names(), map[row]bool{}
+	space.Writes(mark, func(w state.Write) {
+		if r := (row{w.Collection, w.Key}); changed == "" && !isSeen[r] {
+			isSeen[r] = true
+			now, _ := space.Live().Get(slices.Index(names, w.Collection), script.Raw(w.Key))
+			if now != w.Before {
+				changed = describeCollection(w.Collection)
+			}
+		}
+	})
+	if changed == "" && fx.TimerBytes() != timers {
+		changed = "the timers"
+	}
+	return changed, nil
+}
+
+// describeCollection names a collection of a space in the terms of a script.
+func describeCollection(name string) string {
+	if name == script.OutboxName {
+		return "the outside calls"
+	}
+	declared, _, _ := strings.Cut(name, script.CompanionMark)
+	return "'" + declared + "'"
 }
 
 // CallWithin is callWithVersion, which fails if it exceeds a bound.

@@ -20,7 +20,7 @@ func CallsRollback(s, earlier *script.Script) bool {
 }
 
 // A rollback that calls no function rollback leaves the data migrated, and the next migrate cannot
-// tell that from its argument. So the rollback records the version, and later pushes warn of it.
+// tell that from its argument. So the rollback records the version, and later pushes check it.
 // It does not matter whether migrate has run: a machine that was created with a version also has
 // rows of its form.
 
@@ -37,12 +37,12 @@ func StaysMigrated(running *installed.Script, v *state.View, to int) (bool, erro
 	if err != nil || !s.Has(script.Migrate) {
 		return false, err
 	}
-	return HasEffect(s, v, to), nil
+	return hasEffect(s, v, to), nil
 }
 
-// HasEffect reports whether migrate has anything to do. It calls the function as a query, which
+// hasEffect reports whether migrate has anything to do. It calls the function as a query, which
 // ends before its first effect.
-func HasEffect(s *script.Script, v *state.View, version int) bool {
+func hasEffect(s *script.Script, v *state.View, version int) bool {
 	s.Entry, s.Space, s.View, s.Poll = nil, nil, v, script.Poll{}
 	s.Reset()
 	from := value.NewReader(value.AppendNumber(nil, float64(version)))

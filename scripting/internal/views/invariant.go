@@ -18,6 +18,9 @@ import (
 // copiedRowBytes is about the memory of a row in a state or in an order, without key and value.
 const copiedRowBytes = 64
 
+// noRoomForCopy is the reason why nothing is tried on a large state.
+const noRoomForCopy = "the node has no memory for a copy of the state"
+
 // Invariant answers @invariant.
 func (v *View) Invariant(a *requests.Arguments) core.Result {
 	old, err := v.installed.NewUnrecorded()
@@ -28,9 +31,7 @@ func (v *View) Invariant(a *requests.Arguments) core.Result {
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	clock := QueryClock(&v.last, v.wall, 0)
-	c := newInvariantCheck(t, v.v, v.effects, v.last, v.request.IsAbandoned)
-	c.entry.Index, c.entry.Time = v.last.Index+1, clock.Now()
+	c := v.newCheck(t)
 	verdict, why := c.run()
 	answer := map[string]any{"why": why}
 	if verdict != "" {
@@ -40,6 +41,14 @@ func (v *View) Invariant(a *requests.Arguments) core.Result {
 		answer["outcome"] = c.outcome
 	}
 	return requests.Reply(answer)
+}
+
+// newCheck returns the check of a trial in the entry that would follow the view.
+func (v *View) newCheck(t *takeover.Trial) *invariantCheck {
+	clock := QueryClock(&v.last, v.wall, 0)
+	c := newInvariantCheck(t, v.v, v.effects, v.last, v.request.IsAbandoned)
+	c.entry.Index, c.entry.Time = v.last.Index+1, clock.Now()
+	return c
 }
 
 // loadTrial loads the push or the rollback that the arguments of names.Invariant describe.
@@ -95,15 +104,39 @@ func (c *invariantCheck) run() (verdict, why string) {
 	if !isNeeded || !c.s.Has(script.Invariant) {
 		return "", ""
 	}
+	hasRoom := c.onCopy(func(space *state.Space, fx *effects.Store) {
+		verdict, why = c.judge(space, fx)
+	})
+	if !hasRoom {
+		return names.InvariantUnchecked, noRoomForCopy
+	}
+	return verdict, why
+}
+
+// onCopy calls do with a copy of the state, unless the node has no memory for one.
+func (c *invariantCheck) onCopy(do func(*state.Space, *effects.Store)) (hasRoom bool) {
 	c.end = time.Now().Add(evalTime)
 	bytes := c.copyBytes(c.v) + c.copyBytes(c.effects)
 	if !stateCopies.reserve(bytes, func() bool { return c.isLate() || c.isAbandoned() }) {
-		return names.InvariantUnchecked, "the node has no memory for a copy of the state"
+		return false
 	}
 	defer stateCopies.release(bytes)
-	space := c.v.Copy()
+	space, fx := c.v.Copy(), effects.New()
 	defer space.Memory().Discard()
-	hasMigrated, f := c.change(space)
+	if c.effects != nil {
+		fx.Replace(c.effects.Copy())
+	}
+	defer fx.Space().Memory().Discard()
+	fx.UseLargeLimits(c.old.Rules.LargeValues)
+	fx.Begin(c.entry.Index)
+	do(space, fx)
+	return true
+}
+
+// judge does to the copy what the entries would do, and returns the results of run.
+func (c *invariantCheck) judge(space *state.Space, fx *effects.Store) (verdict, why string) {
+	hasMigrated, f := c.trial.ChangeCopy(&c.entry, space, fx)
+	space.Commit()
 	if f != nil { // the entry most likely fails in the same way
 		return "", ""
 	}
@@ -129,19 +162,6 @@ func (c *invariantCheck) run() (verdict, why string) {
 		return names.InvariantBreaks, why
 	}
 	return "", ""
-}
-
-// change does to the copy what the entries would do, and reports whether migrate has written.
-func (c *invariantCheck) change(space *state.Space) (hasMigrated bool, f *core.Failure) {
-	fx, e := effects.New(), &c.entry
-	if c.effects != nil {
-		fx.Replace(c.effects.Copy())
-	}
-	defer fx.Space().Memory().Discard()
-	defer space.Commit()
-	fx.UseLargeLimits(c.old.Rules.LargeValues)
-	fx.Begin(e.Index)
-	return c.trial.ChangeCopy(e, space, fx)
 }
 
 func (c *invariantCheck) isLate() bool { return !time.Now().Before(c.end) }

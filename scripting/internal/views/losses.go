@@ -50,7 +50,7 @@ func (v *View) Losses(a *requests.Arguments) core.Result {
 	}
 	answer := map[string]any{"warnings": warnings}
 	for _, w := range slices.Concat(v.notesOn(lint.Subject{Script: next, Text: target.Text}, src),
-		v.endedExports(target.Language), v.repeatedMigrations(next)) {
+		v.endedExports(target.Language), v.repeatedMigration(next)) {
 		notes, _ := answer["notes"].([]any)
 		answer["notes"] = append(notes, w)
 	}
@@ -197,29 +197,6 @@ func (v *View) unfinishedConversions(next *script.Script) (warnings []string) {
 				"convert.%[1]s of version %d must also handle the rows that the running one has not "+
 				"converted", c.Name, next.Version))
 		}
-	}
-	return warnings
-}
-
-// repeatedMigrations describes the recorded versions whose work the migrate of next may repeat.
-func (v *View) repeatedMigrations(next *script.Script) (warnings []string) {
-	at := slices.Index(v.v.Names(), stored.MigratedName)
-	if at < 0 || !takeover.Migrates(next, v.s) {
-		return nil
-	}
-	script.Walk(v.v, at, func(p state.Pair) {
-		if version := script.VersionIn(p.Val); version > v.s.Version {
-			warnings = append(warnings, fmt.Sprintf("version %d was rolled back, and the data has stayed "+
-				"migrated; migrate of version %d gets from = %d, and runs on that data. That is right if it "+
-				"recomputes its result, or if the earlier push was undone. Otherwise it does the work "+
-				"twice; script push --plan shows its writes. To take a push back, roll it back, find its "+
-				"index with log blame KEY, and run log undo INDEX", version, next.Version, v.s.Version))
-		}
-	})
-	canRead := next.Convert == nil && slices.Equal(next.Names(), v.s.Names()) &&
-		slices.EqualFunc(next.Orders(), v.s.Orders(), slices.Equal) // the view is that of v.s
-	if warnings != nil && canRead && !takeover.HasEffect(next, v.v, v.s.Version) {
-		return nil
 	}
 	return warnings
 }

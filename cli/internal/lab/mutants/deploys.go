@@ -44,5 +44,23 @@ var deploys = []Mutant{
 		Test: "TestHeldTimerCountsOnlyOnNodesThatCountNoRejections",
 		Old:  "r.Calls == nil || !r.Calls.HasRejections",
 		New:  "true",
+	}, {
+		Name: "push: a second run of migrate counts as harmless",
+		File: "scripting/internal/takeover/migrate.go", Package: "cli/script",
+		Test: "TestDeploysAgainstAModel",
+		Old:  "if now != w.Before {",
+		New:  "if now != w.Before && false {",
+	}, {
+		Name: "push: the second run of migrate draws other values",
+		File: "scripting/internal/takeover/migrate.go", Package: "cli/script",
+		Test: "TestPushRefusesToRepeatAMigrationThatARollbackHasLeft",
+		Old:  "t.s.ContinueDraws(t.old)",
+		New:  "_ = t",
+	}, {
+		Name: "push: a partial undo counts as taking a migration back",
+		File: "scripting/replay/undo_plan.go", Package: "scripting/replay",
+		Test: "TestOnlyAWholeUndoReversesAMigration",
+		Old:  "t.restored == nil && !t.isSame() {",
+		New:  "false {",
 	},
 }

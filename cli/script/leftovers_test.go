@@ -1,0 +1,118 @@
+package script
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+const (
+	eachRow = "for k, n in rows:pairs() do rows:set(k, n * 100) end"
+	scales  = "migrate = function(from) if from < 2 then " + eachRow + " end end,"
+)
+
+func TestPushRefusesToRepeatAMigrationThatARollbackHasLeft(t *testing.T) {
+	const undoes = "rollback = function() rows:set('a', 5) end,"
+	migrate := func(body string) string { return "migrate = function(from) " + body + " end," }
+	idle, recomputes := migrate("if from < 1 then "+eachRow+" end"), migrate(`rows:set("n", 0)
+		for k in rows:pairs() do rows:set("n", rows:get("n") + 1) end`)
+	draws := migrate(`rows:set("t", ctx.time() + math.random(1e9))
+		rows:set(random:token(), 1)`)
+	app := func(version int, fields string) string {
+		return "local random, mail = state.random(), service('mail')\n" + typedApp(version, "integer",
+			"internal = { ring = function() end }, "+fields)
+	}
+	for name, c := range map[string]struct {
+		first, flag string
+		version     int
+		second      string
+		refusal     string
+	}{
+		"same file":            {scales, "", 2, scales, "each run changes 'rows' again"},
+		"later version":        {scales, "", 7, scales, "each run changes 'rows' again"},
+		"function is left out": {scales + undoes, "--skip-function", 2, scales, "changes 'rows'"},
+		"timer":                {scales, "", 2, migrate(`timer.at(1e9, "ring")`), "the timers"},
+		"outside call":         {scales, "", 2, migrate(`mail:call({})`), "the outside calls"},
+		"second run fails": {scales, "", 2, migrate(`assert(not rows:get("b")) rows:set("b", 1)`),
+			"fails if it runs twice"},
+		"taken back":         {scales + undoes, "", 2, scales + undoes, ""},
+		"recomputes":         {recomputes, "", 2, recomputes, ""},
+		"time and draws":     {scales, "", 2, draws, ""},
+		"first had no work":  {idle, "", 2, scales, ""},
+		"second has no work": {scales, "", 3, idle, ""},
+		"second has none":    {scales, "", 3, "", ""},
+	} {
+		for _, target := range []string{"t-1", "t-*"} {
+			t.Run(name+" on "+target, func(t *testing.T) {
+				f := tenants{new(connecttest.Fleet), t}
+				f.Adjust = withMail
+				f.AddIn(t, "t-1", app(1, ""), 12)
+				f.must(f.calls("t-1", "put", "a", "5"))
+				f.must(f.push(t.Context(), app(2, c.first)))
+				f.must(f.on(target, strings.Fields("rollback --to=1 "+c.flag)...))
+				f.wantRepetition(target, app(c.version, c.second), c.refusal)
+				wantText(t, f.must(f.push(t.Context(), app(8, migrate(eachRow)))), stayedMigrated, 0)
+			})
+		}
+	}
+}
+
+// withMail configures the service mail.
+func withMail(_ string, s *core.NodeStatus) {
+	s.Services = []core.ServiceStatus{{Name: "mail", IsConfigured: true}}
+}
+
+// wantRepetition installs a source, whose plan and push must first be refused with some words, if
+// there are any.
+func (f tenants) wantRepetition(target, source, refusal string) {
+	f.t.Helper()
+	words := []string{"push", script(f.t, source)}
+	if target == "t-*" {
+		words = append(words, "--observe=0s")
+	}
+	for _, flag := range []string{"--plan", "--wait"} {
+		got := f.on(target, append(words, flag)...)
+		isRefused := got.Code == exit.Refused && strings.Contains(got.Out, stayedMigrated) &&
+			strings.Contains(got.Out, refusal)
+		isSilent := got.Code == exit.OK && !strings.Contains(got.Err, stayedMigrated)
+		if refusal != "" && !isRefused || refusal == "" && !isSilent {
+			f.t.Fatalf("with %s: got %+v, want the refusal %q", flag, got, refusal)
+		}
+	}
+	if refusal != "" {
+		got := f.on(target, append(words, "--skip-checks")...)
+		f.must(got)
+		wantText(f.t, got.Err, stayedMigrated, 1)
+	}
+}
+
+func TestTenantThatSignedUpWithAVersionIsNotMigratedToIt(t *testing.T) {
+	f, second := newTenants(t, 0), typedApp(2, "integer", scales)
+	f.Add(t, "t-0", "", typedApp(1, "integer", ""), directory.Ready)
+	f.must(f.push(t.Context(), second))
+	f.Add(t, "t-1", "t-0", second, directory.Ready)
+	f.must(f.calls("t-1", "put", "a", "500"))
+	f.must(f.rollback(t.Context(), "--to=1"))
+	f.wantRepetition("t-*", second, "changes 'rows'")
+}
+
+func TestPushRefusesAMigrationThatAnOlderNodeCannotTry(t *testing.T) {
+	c := cluster(nil, false)
+	others := c.Answer
+	c.Answer = func(call string) (any, error) {
+		if nameOf(call) == "@losses" {
+			return map[string]any{"notes": []any{"version 2 was rolled back, and " + stayedMigrated}}, nil
+		}
+		return others(call)
+	}
+	c.Backups = []connecttest.Backup{{Err: client.ErrInvalid}}
+	got := c.Run(t, New, "", "script", "push", script(t, app(2, scales)))
+	if got.Code != exit.Refused {
+		t.Errorf("got %+v, want a refusal", got)
+	}
+}
