@@ -116,3 +116,39 @@ func TestPushRefusesAMigrationThatAnOlderNodeCannotTry(t *testing.T) {
 		t.Errorf("got %+v, want a refusal", got)
 	}
 }
+
+func TestPushWarnsOfFieldsThatARollbackHasLeft(t *testing.T) {
+	const (
+		old, both = "{ phone: string }", "{ phone: string, mobile: string }"
+		warning   = "the field mobile is left in 2 rows of 'rows'"
+	)
+	copies := func(value string) string {
+		return "convert = { rows = function(r) r.mobile = " + value + " return r end },"
+	}
+	for name, c := range map[string]struct {
+		row, fields string
+		want        int
+	}{
+		"convert keeps it":      {both, copies("r.mobile or r.phone"), 1},
+		"no convert":            {"{ phone: string, mobile?: string }", "", 1},
+		"convert overwrites it": {both, copies("r.phone"), 0},
+		"not declared again":    {old, "", 0},
+	} {
+		for _, target := range []string{"t-1", "t-*"} {
+			t.Run(name+" on "+target, func(t *testing.T) {
+				f := newTenants(t, 0)
+				f.Add(t, "t-1", "", typedApp(1, old, ""), directory.Ready)
+				wantText(t, f.must(f.push(t.Context(), typedApp(2, both, ""))), "is left", 0)
+				for _, key := range []string{"a", "b"} {
+					f.must(f.calls("t-1", "put", key, `{"phone":"1","mobile":"1"}`))
+				}
+				f.must(f.on("t-1", "rollback"))
+				f.must(f.calls("t-1", "put", "c", `{"phone":"2"}`))
+				got := f.on(target, "push", script(t, typedApp(2, c.row, c.fields)), "--plan")
+				f.must(got)
+				wantText(t, got.Err, warning, c.want)
+				wantText(t, got.Err, "is left", c.want)
+			})
+		}
+	}
+}

@@ -36,6 +36,16 @@ func (k *Kept) Add(t *Type, stored []byte, limit int) (steps int) {
 	return c.steps
 }
 
+// Undeclared returns the distinct names of the fields that Kept.Add would find.
+func (t *Type) Undeclared(stored []byte, limit int) (names []string) {
+	k := Kept{InAnyClass: true}
+	k.Add(t, stored, limit)
+	for f := range k.fields {
+		names = append(names, f.name)
+	}
+	return names
+}
+
 // Len returns the number of fields that Add has found.
 func (k *Kept) Len() int { return len(k.fields) }
 

@@ -2,13 +2,17 @@ package views
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // This file describes what a rollback has left in the data, and a push would take up again.
@@ -61,4 +65,86 @@ func (v *View) migrateTwice(next *script.Script) (outcome string) {
 		return untried + noRoomForCopy
 	}
 	return outcome
+}
+
+// maxProbedRows is the number of rows on which convert must show that it overwrites a field.
+const maxProbedRows = 1000
+
+// leftField is a field that rows have, and that only the next script declares.
+type leftField struct {
+	rows   int
+	isKept bool // the next script gets its stored value in some row
+}
+
+// leftFields describes the fields that a push declares again. A rollback leaves them in the rows,
+// and the earlier version writes them back as it has read them.
+func (v *View) leftFields(next *script.Script) (notes []string) {
+	next.Watch(v.request.IsAbandoned)
+	next.TimeZones.Trial = v.v
+	for _, c := range v.s.Collections {
+		fields := v.leftFieldsOf(c.Name, next)
+		for _, name := range slices.Sorted(maps.Keys(fields)) {
+			if f := fields[name]; f.isKept {
+				notes = append(notes, fmt.Sprintf("the field %s is left in %s of '%s', as after a rollback; "+
+					"version %d does not declare it, so its values may be outdated; let convert overwrite it",
+					name, lint.Counted(f.rows, "row"), c.Name, v.s.Version))
+			}
+		}
+	}
+	return notes
+}
+
+func (v *View) leftFieldsOf(collection string, next *script.Script) map[string]leftField {
+	was, number := v.s.RowType(v.s.Number(collection)), next.Number(collection)
+	if was == nil || number < 0 || next.Version <= v.s.Version {
+		return nil
+	}
+	fields, limit := map[string]leftField{}, int(v.s.Limits().Steps)
+	script.Walk(v.v, slices.Index(v.v.Names(), collection), func(p state.Pair) {
+		names := was.Undeclared(script.Raw(p.Val), limit)
+		var ignored []string
+		if now := next.RowType(number); now != nil && names != nil {
+			ignored = now.Undeclared(script.Raw(p.Val), limit)
+		}
+		for _, name := range names {
+			if slices.Contains(ignored, name) {
+				continue
+			}
+			f := fields[name]
+			if f.rows++; !f.isKept && f.rows <= maxProbedRows {
+				f.isKept = !overwrites(next, number, p, name)
+			}
+			fields[name] = f
+		}
+	})
+	return fields
+}
+
+// overwrites reports whether convert gives a row the same form if a field has another value.
+func overwrites(s *script.Script, number int, row state.Pair, field string) bool {
+	other, ok := withOtherValue(row.Val, field)
+	if !ok || !s.Collections[number].Converts {
+		return false
+	}
+	converted, f := s.Convert(number, row)
+	converted = strings.Clone(converted)
+	otherConverted, otherFailure := s.Convert(number, state.Pair{Key: row.Key, Val: other})
+	return f == nil && otherFailure == nil && converted == otherConverted
+}
+
+// withOtherValue replaces the value of a field of a stored table. ok is false if the table itself
+// lacks the field. What is stored has been checked, so errors are not.
+func withOtherValue(row, field string) (_ string, ok bool) {
+	r := value.NewReader(script.Raw(row))
+	head, _ := r.Next()
+	for i := 0; head.Kind == value.Map && i < head.Len; i++ {
+		key, _ := r.Next()
+		from := r.Pos()
+		_ = r.Skip()
+		if key.Kind == value.String && string(key.Bytes) == field {
+			other := value.AppendString(nil, "another value than "+field)
+			return row[:from] + string(other) + row[r.Pos():], true
+		}
+	}
+	return "", false
 }

@@ -50,7 +50,7 @@ func (v *View) Losses(a *requests.Arguments) core.Result {
 	}
 	answer := map[string]any{"warnings": warnings}
 	for _, w := range slices.Concat(v.notesOn(lint.Subject{Script: next, Text: target.Text}, src),
-		v.endedExports(target.Language), v.repeatedMigration(next)) {
+		v.endedExports(target.Language), v.leftFields(next), v.repeatedMigration(next)) {
 		notes, _ := answer["notes"].([]any)
 		answer["notes"] = append(notes, w)
 	}

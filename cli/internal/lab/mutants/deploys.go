@@ -62,5 +62,11 @@ var deploys = []Mutant{
 		Test: "TestOnlyAWholeUndoReversesAMigration",
 		Old:  "t.restored == nil && !t.isSame() {",
 		New:  "false {",
+	}, {
+		Name: "push: a field that a rollback has left counts as overwritten",
+		File: "scripting/internal/views/leftovers.go", Package: "cli/script",
+		Test: "TestPushWarnsOfFieldsThatARollbackHasLeft",
+		Old:  "f.isKept = !overwrites(next, number, p, name)",
+		New:  "f.isKept = false",
 	},
 }
