@@ -61,7 +61,7 @@ func (b *rollingBack) warnOfStop(
 	}
 	after := jump{
 		pushing: &pushing{rollout: b.rollout, archive: b.archive}, c: c, machine: m.Name,
-		own: own[at:], restored: restored, warned: map[string]bool{},
+		own: own[at:], restored: restored,
 	}
 	j, kept := after.keptOfBackup(ctx, like)
 	if len(kept) == 0 {
@@ -216,7 +216,6 @@ func (p *pushing) warnOfPast(ctx context.Context, c *change, m *fleet.Machine, r
 		return
 	}
 	template, _ := p.archive.historyOf(ctx, like)
-	warned := map[string]bool{}
 	for i := len(own) - 2; i >= 0; i-- {
 		at := slices.IndexFunc(template, func(k keptScript) bool { return k.hash == own[i].hash })
 		if at < 0 || at == len(template)-1 || template[at+1].hash == own[i+1].hash {
@@ -225,7 +224,7 @@ func (p *pushing) warnOfPast(ctx context.Context, c *change, m *fleet.Machine, r
 		then := *p
 		j := jump{
 			pushing: &then, c: c, machine: m.Name, own: own[i+1:], template: template,
-			others: []history{template}, warned: warned,
+			others: []history{template},
 		}
 		then.version, then.rewrites = own[i].version, j.rewritesOf(ctx, template[at])
 		later := slices.Clone(p.rewrites)

@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/eval"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -73,8 +71,8 @@ func (c *change) guardInvariant(ctx context.Context, tried answer) error {
 		}
 		return &core.Failure{Code: scripting.Refused, Message: why + "; nothing has changed; " + advice}
 	case checked["verdict"] == reserved.InvariantUnchecked && converts: // the entry refuses no convert
-		quote.Fprintf(c.options.Err, "warning: a convert that breaks the invariant is not refused, as "+
-			"the invariant cannot be checked first: %v\n", why)
+		c.warn("a convert that breaks the invariant is not refused, as the invariant cannot be " +
+			"checked first: " + why)
 	}
 	return err
 }
@@ -93,12 +91,18 @@ func (c *change) settleInvariant(a answer, keepsDoubt bool) {
 	}
 }
 
+// noteInvariant warns unless the invariant of a plan or a push holds.
+func (c *change) noteInvariant(a answer) {
+	if outcome, ok := a["invariant"]; ok && outcome != "holds" {
+		c.note(fmt.Sprint("the invariant ", outcome))
+	}
+}
+
 // mayWrite reports whether the change that a plan reports on may write a row.
 func (c *change) mayWrite(report answer) bool {
 	writes, err := report.writes()
 	isUncounted := c.language < writesLanguage && report.number("steps") > 0
-	return err != nil || isUncounted || c.conversion.changesRows() ||
-		slices.ContainsFunc(writes, func(w reserved.CollectionWrites) bool { return w.By != "convert" })
+	return err != nil || isUncounted || c.conversion.changesRows() || changesRows(writes)
 }
 
 // settleRollback completes the plan of a rollback whose invariant has exceeded its limits, as if it
@@ -122,7 +126,7 @@ func (c *change) settleRollback(
 		report["broken"] = checked["verdict"] != reserved.InvariantBreaks
 	}
 	if report.isUnchecked() {
-		c.note(fmt.Sprint("the invariant ", report["invariant"]))
+		c.noteInvariant(report)
 		delete(report, "invariant")
 	}
 	return nil

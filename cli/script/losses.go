@@ -44,12 +44,16 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 		}
 		notes = slices.DeleteFunc(notes, migrated.IsNote)
 	}
-	if c.options.JSON { // programs of earlier releases expect nothing more on standard error
-		c.notes, notes = append(c.notes, notes...), nil
-	}
-	for _, w := range append(warnings, notes...) {
-		if !strings.Contains(c.checked, fmt.Sprint(w)) {
-			quote.Fprintf(c.options.Err, "warning: %s\n", withMachine(fmt.Sprint(w), c.options))
+	for i, w := range slices.Concat(warnings, notes) {
+		switch text := withMachine(fmt.Sprint(w), c.options); {
+		case strings.Contains(c.checked, text): // it is about the source, and is printed
+			if c.options.JSON && i >= len(warnings) {
+				c.notes = append(c.notes, text)
+			}
+		case i < len(warnings):
+			c.warn(text)
+		default:
+			c.note(text)
 		}
 	}
 	return err
@@ -69,19 +73,41 @@ func (c *change) checkUndone(ctx context.Context, losses []byte, note any) error
 		note)}
 }
 
-// note prints a warning or, for a program, leaves it to withNotes.
-func (c *change) note(warning string) {
-	if c.options.JSON {
-		c.notes = append(c.notes, warning)
-	} else {
+// aboutNoData matches the warnings of a machine that are no risk to its data.
+var aboutNoData = regexp.MustCompile(`^(the machine has stored no row|raft-client export of)`)
+
+// warn prints a warning about the data, once.
+func (c *change) warn(warning string) {
+	if c.addRisk(warning) {
 		quote.Fprintf(c.options.Err, "warning: %s\n", warning)
 	}
 }
 
-// withNotes adds the warnings that warnOfLosses has not printed to an answer.
+// note is warn, but for a program it leaves the warning to withNotes. Programs of earlier releases
+// expect nothing more on standard error.
+func (c *change) note(warning string) {
+	if !c.options.JSON {
+		c.warn(warning)
+	} else if c.addRisk(warning) {
+		c.notes = append(c.notes, warning)
+	}
+}
+
+// addRisk records a warning for the gate, and reports whether it is new.
+func (c *change) addRisk(warning string) (isNew bool) {
+	if isNew = !slices.Contains(c.risks, warning); isNew && !aboutNoData.MatchString(warning) {
+		c.risks = append(c.risks, warning)
+	}
+	return isNew
+}
+
+// withNotes adds what is not printed for a program to an answer.
 func (c *change) withNotes(a answer) answer {
 	if len(c.notes) > 0 {
 		a["warnings"] = c.notes
+	}
+	if changesRows(c.writes) {
+		a["writes"] = c.writes
 	}
 	return a
 }

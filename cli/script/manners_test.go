@@ -149,12 +149,13 @@ func (c deployCase) run(t *testing.T, target string, want effect) {
 	}
 }
 
-func TestPushByNameRunsMigrateOnce(t *testing.T) {
+func TestPushByNamePlansOnce(t *testing.T) {
 	f := newTenants(t, 1)
 	asTemplate(f)
 	file := script(t, app(2, `migrate = function() rows:set(1, 1) end`))
 	got := f.Run(t.Context(), New, "script", "push", file, "--on-machine=t-1")
-	if calls := f.Calls("t-1"); got.Code != exit.OK || strings.Count(calls, "@push") != 1 {
+	calls := f.Calls("t-1")
+	if got.Code != exit.OK || !strings.HasSuffix(calls, "@losses @push(plan) @push") {
 		t.Errorf("got %+v by %s", got, calls)
 	}
 }

@@ -61,6 +61,8 @@ func pushCommand(env connect.Env) *cli.Command {
 			"functions of convert are tried on all rows, the rows are compared with their declared\n" +
 			"types, and new indexes are built, while the current script keeps running. FILE may be\n" +
 			"kv or redis: the newest version of that built-in machine.\n\n" +
+			"It first prints what it will write, and its warnings. If data is at risk, --strict\n" +
+			"refuses; without that flag, a push on a terminal waits 10 s for Ctrl-C.\n\n" +
 			"With --plan it pushes the script in an entry that always rolls back, and prints the\n" +
 			"steps and memory of migrate, the size of each collection before and after, and the\n" +
 			"rows and fields that convert and migrate change.\n\n" +
@@ -72,11 +74,17 @@ func pushCommand(env connect.Env) *cli.Command {
 			"that run FILE, so it can be repeated.\n\n" +
 			"  raft-client script push kv\n" +
 			"  raft-client script push shop.lua\n" +
-			"  raft-client script push shop.lua --on-machine 'tenant-*'\n" +
+			"  raft-client script push shop.lua --on-machine 'tenant-*' --strict\n" +
 			"  raft-client script push shop.lua --replay 1h\n" +
 			"  raft-client script push shop.lua --plan",
 		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{planFlag(), forceFlag(), &cli.BoolFlag{
 			Name: "wait", Usage: "wait until all rows are converted, and show the progress",
+		}, &cli.BoolFlag{
+			Name: "strict", DisableDefaultText: true,
+			Usage: "refuse to erase values, to hide rows, or to go on after a warning about the data",
+		}, &cli.BoolFlag{
+			Name: "yes", DisableDefaultText: true,
+			Usage: "on a terminal, do not wait for Ctrl-C where --strict would refuse",
 		}, replayFlag(), source.FromFlag()}, rolloutFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("replay") {
@@ -105,10 +113,12 @@ func push(c *cli.Context, o PushOptions) error {
 		return exit.Mark(err, exit.ErrUsage)
 	}
 	p := &pushing{src: src, isBuiltIn: isBuiltIn(o.File, src), forces: c.Bool("force")}
+	p.isStrict, p.pauses = c.Bool("strict"), !c.Bool("yes")
 	return p.run(c.Context, o, r)
 }
 
-// Push does what script push does, for a script that is already read. It reports its errors.
+// Push does what script push does, for a script that is already read, as with --yes. It reports
+// its errors.
 func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
 	r := &rollout{
 		manner: mannerOf(o.Options), parallel: fleet.DefaultParallel, observe: defaultObserve,
@@ -159,9 +169,12 @@ func (c *change) plan(ctx context.Context) (answer, error) {
 	return try()
 }
 
-// push installs the new version.
-func (c *change) push(ctx context.Context) (_ answer, err error) {
+// push installs the new version, unless gate returns an error. Only builds of indexes precede that.
+func (c *change) push(ctx context.Context, gate func() error) (_ answer, err error) {
 	push := func() (answer, error) {
+		if err := gate(); err != nil {
+			return nil, err
+		}
 		data, err := scripting.EncodePushIn(c.src, c.from, c.language)
 		return c.command(ctx, data, err)
 	}

@@ -21,6 +21,8 @@ type pushing struct {
 	src       scripting.Source
 	isBuiltIn bool
 	forces    bool
+	isStrict  bool // see gate
+	pauses    bool // likewise
 
 	// Set by run:
 	outline
@@ -30,6 +32,8 @@ type pushing struct {
 	checked  string                          // see change
 	nodes    func() ([]diagnose.Node, error) // of the cluster, asked at most once
 	archive  *archive
+
+	hasWrites bool // the gate has announced some
 }
 
 // run pushes the source to the machines of o or, with Plan, tries it.
@@ -129,6 +133,8 @@ func (p *pushing) plan(
 	report, err := c.plan(ctx)
 	if err == nil && p.rollout.isPlan {
 		addNotRun(c.options, report, slices.Clone(p.functions))
+	}
+	if err == nil {
 		err = c.addWrites(report)
 	}
 	return report, p.refused(ctx, c, err)
@@ -136,7 +142,7 @@ func (p *pushing) plan(
 
 func (p *pushing) apply(ctx context.Context, c *change) (answer, error) {
 	c.src, c.language = p.src, p.language
-	installed, err := c.push(ctx)
+	installed, err := c.push(ctx, func() error { return p.gateByName(ctx, c) })
 	return installed, p.refused(ctx, c, err)
 }
 

@@ -53,7 +53,7 @@ func replayAction(env connect.Env, c *cli.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, flag := range []string{"plan", "wait", "force", "observe", "skip-checks", "except"} {
+	for _, flag := range strings.Fields("plan wait force observe skip-checks except strict yes") {
 		if program.Said(c, flag) {
 			return exit.Usagef("--replay pushes nothing, so it cannot be used with --%s", flag)
 		}

@@ -52,7 +52,7 @@ type undoable interface {
 // manner is what differs between a change by name and one by pattern, apart from the form of the
 // output. Programs depend on these rights and exit codes. The zero value is the manner by name.
 type manner struct {
-	plansFirst     bool // a plan precedes the change, so migrate runs twice
+	plansFirst     bool // the plans of all machines precede the first change
 	repeatsPlans   bool // a plan whose answer is lost is made again
 	needsScript    bool // a user who may not read the script is refused; otherwise running is nil
 	needsInvariant bool // an invariant that fails for any reason is an error, and not a warning
@@ -74,7 +74,7 @@ func mannerOf(o connect.Options) manner {
 // then install. For the machines that match a pattern:
 //
 //  1. It plans on all machines that need the change, and ends if a plan fails.
-//  2. It checks the machines that an earlier run has changed.
+//  2. It passes the gate, and checks the machines that an earlier run has changed.
 //  3. It changes the others in waves, and checks all changed machines after each; see waves.go. The
 //     last wave has the templates, so that further machines are created with the new script.
 //  4. It lists the machines again, and repeats with the new ones until none needs the change.
@@ -102,7 +102,7 @@ type rollout struct {
 
 	origins origins
 
-	planned totalWrites // of the plans, if the rollout only plans
+	planned totalWrites // of the plans of this round
 }
 
 // rolloutFlags are the flags of the commands that change scripts step by step.
@@ -164,8 +164,9 @@ func (r *rollout) run(
 		}
 		return err
 	})
-	r.planned.print(o)
-	if err != nil && r.operation != nil && !r.isPlan {
+	if r.isPlan {
+		r.planned.print(o)
+	} else if err != nil && r.operation != nil {
 		r.advise(o)
 	}
 	return err
@@ -183,6 +184,9 @@ func (r *rollout) runByName(
 		}
 		c, m := r.newChange(s, o), &fleet.Machine{Name: o.OnMachine}
 		result, err := r.examine(ctx, c, m)
+		if err == nil && m.State == fleet.OK {
+			err = r.passGate(ctx, o)
+		}
 		switch {
 		case err != nil:
 			return err
@@ -194,6 +198,9 @@ func (r *rollout) runByName(
 		}
 		if result, err = r.install(ctx, c, m); err != nil {
 			return err
+		}
+		if !o.JSON { // which has the outcome
+			c.noteInvariant(result)
 		}
 		if c.converts > 0 && r.waits {
 			if err := c.awaitConversionsFor(ctx, r.waitLimit); err != nil {
@@ -212,6 +219,14 @@ func (r *rollout) printInstalled(o connect.Options, installed answer) error {
 		return printUpgraded(o, installed, uint32(cmp.Or(installed.number("language"), int64(u.goal))))
 	}
 	return printInstalled(o, installed)
+}
+
+// passGate calls the gate of a push whose plans have succeeded.
+func (r *rollout) passGate(ctx context.Context, o connect.Options) error {
+	if p, ok := r.operation.(*pushing); ok {
+		return p.gate(ctx, o)
+	}
+	return nil
 }
 
 // newChange returns the change of the machine of o.
@@ -248,15 +263,17 @@ func (r *rollout) examine(ctx context.Context, c *change, m *fleet.Machine) (ans
 		return nil, err
 	}
 	c.settleInvariant(report, r.isPlan || c.mayWrite(report)) // programs read the field of a plan
-	if err := r.invariantError(c.options, report); err != nil && !r.skipsChecks && !r.isRollback {
+	if err := r.invariantError(c, report); err != nil && !r.skipsChecks && !r.isRollback {
 		return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: err.Error() +
 			"; correct the rows, or add --skip-checks"}}
 	} else if err != nil {
-		quote.Fprintf(c.options.Err, "warning: %v\n", err)
+		c.warn(err.Error())
 	}
+	r.planned.add(report.planned(), c.risks...)
 	if r.isPlan {
 		m.State = fleet.OK
-		r.planned.add(report.planned())
+	} else if changesRows(report.planned()) {
+		m.Result.(answer)["writes"] = report.planned()
 	}
 	return report, nil
 }
@@ -274,7 +291,7 @@ func (r *rollout) install(ctx context.Context, c *change, m *fleet.Machine) (ans
 	if installed["invariant"] == "holds" {
 		delete(installed, "invariant")
 	}
-	return installed, r.judge(ctx, m, c.options, r.invariantError(c.options, installed))
+	return installed, r.judge(ctx, m, c.options, r.invariantError(c, installed))
 }
 
 // changeAll changes the machines of the fleet, and then those that were created meanwhile.
@@ -285,11 +302,15 @@ func (r *rollout) changeAll(ctx context.Context) (err error) {
 			return &core.Failure{Code: scripting.Outdated, Message: "machines are still being created " +
 				"with another script; change their template first"}
 		}
+		r.planned = totalWrites{}
 		step := fleet.Step{What: "planning", Parallel: r.parallel}
 		ok := r.fleet.Run(ctx, step, machines, r.planOne)
 		todo := inState(machines, fleet.Pending)
-		if !r.mayGoOn(ctx, ok) || r.isPlan || len(todo) == 0 && round > 0 {
+		if !r.mayGoOn(ctx, ok) || len(todo) == 0 && round > 0 {
 			return nil
+		}
+		if err := r.passGate(ctx, r.fleet.Options); err != nil || r.isPlan {
+			return withExitCode(err)
 		}
 		if err := r.checkNames(todo); err != nil {
 			return err
@@ -532,6 +553,9 @@ func (r *rollout) failing() (names []string) {
 // record sets the state of a machine, and the script that it runs.
 func record(m *fleet.Machine, s fleet.State, script answer) {
 	result := answer{}
+	if before, _ := m.Result.(answer); before["writes"] != nil { // of the plan
+		result["writes"] = before["writes"]
+	}
 	for _, field := range []string{"name", "version", "hash", "index", "language"} {
 		if value, ok := script[field]; ok {
 			result[field] = value
@@ -543,13 +567,13 @@ func record(m *fleet.Machine, s fleet.State, script answer) {
 
 // invariantError returns an error if a report says that the invariant fails. It warns of an
 // invariant that is too costly to check.
-func (r *rollout) invariantError(o connect.Options, report answer) error {
+func (r *rollout) invariantError(c *change, report answer) error {
 	switch outcome, _ := report["invariant"].(string); {
 	case !r.needsInvariant: // the output has the outcome
 	case strings.HasPrefix(outcome, "fails"):
 		return errors.New("the invariant " + outcome)
-	case outcome != "" && outcome != "holds":
-		quote.Fprintf(o.Err, "warning: the invariant %s\n", outcome)
+	default:
+		c.noteInvariant(report)
 	}
 	return nil
 }

@@ -145,9 +145,6 @@ func (a answer) hash(field string) (h [sha256.Size]byte, err error) {
 
 // printInstalled prints the version that is running now.
 func printInstalled(o connect.Options, a answer) error {
-	if outcome, ok := a["invariant"]; ok && !o.JSON {
-		quote.Fprintf(o.Err, "warning: the invariant %v\n", outcome)
-	}
 	if o.JSON {
 		return connect.PrintJSON(o.Out, a)
 	}

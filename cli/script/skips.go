@@ -32,7 +32,6 @@ type jump struct {
 	strays   history    // see findFork
 	base     keptScript // the script before the strays, or the running one if there are none
 	restored core.Index // the last entry of the backup that the machine came from; zero: none
-	warned   map[string]bool
 }
 
 // missed is a version that a jump leaves out.
@@ -53,9 +52,7 @@ func (p *pushing) checkSkips(
 			c.converting = append(c.converting, fmt.Sprint(one["collection"]))
 		}
 	}
-	j := jump{
-		pushing: p, c: c, machine: m.Name, own: historyOf(m.Name, running), warned: map[string]bool{},
-	}
+	j := jump{pushing: p, c: c, machine: m.Name, own: historyOf(m.Name, running)}
 	isKnown := running != nil && p.name != ""
 	if p.isBuiltIn || isKnown && (j.own[0].name != p.name || j.own.has(p.hash)) {
 		return nil
@@ -150,12 +147,7 @@ func (j *jump) from() int64 { return j.own[0].version }
 
 func (j *jump) isTooLow() bool { return j.version <= j.from() }
 
-func (j *jump) warn(format string, args ...any) {
-	if warning := fmt.Sprintf(format, args...); !j.warned[warning] {
-		j.warned[warning] = true
-		j.c.note(warning)
-	}
-}
+func (j *jump) warn(format string, args ...any) { j.c.note(fmt.Sprintf(format, args...)) }
 
 // rewritesOf returns the functions convert and migrate of a script, or warns.
 func (j *jump) rewritesOf(ctx context.Context, k keptScript) []scripting.Rewrite {

@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // stepsLanguage is the first version of the language that has plans, trials and builds.
@@ -46,9 +47,11 @@ type change struct {
 	converting []string // the maps whose conversion by the running script goes on
 	isPrepared bool     // builds may exist
 	meter      *progress.Meter
-	recheck    *recheck // of a rollback that verify has passed; nil: there are no typed rows
-	notes      []any    // see withNotes
-	checked    string   // what warnOfSource has printed
+	recheck    *recheck        // of a rollback that verify has passed; nil: there are no typed rows
+	notes      []any           // see withNotes
+	risks      []string        // the warnings about the data; see gate
+	writes     reserved.Writes // that the gate has announced
+	checked    string          // what warnOfSource has printed
 }
 
 // run tries the conversions on all rows, has the new indexes built, and calls last. If that fails,

@@ -33,9 +33,9 @@ func TestPushTriesAllPagesAndWaitsForBuilds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cluster := cluster(map[string]*core.Failure{"@push": c.failure}, false)
 			answers, others := map[string][]any{
-				"@trial": {map[string]any{"replaces": hash1, "rows": 3, "next": "a:00"},
-					map[string]any{"replaces": hash1, "rows": 4, "builds": 1, "language": 8,
-						"building": name == "building"}},
+				"@trial": {map[string]any{"replaces": hash1, "rows": 3, "writes": []any{}, "next": "a:00"},
+					map[string]any{"replaces": hash1, "rows": 4, "writes": []any{}, "builds": 1,
+						"language": 8, "building": name == "building"}},
 				"@prepare": {builds("a", false)}, "@progress": {builds("a", false), c.last},
 				"@cancel": {map[string]any{"builds": 1}},
 			}, cluster.Answer
@@ -98,7 +98,7 @@ func TestPushWaitsForConversions(t *testing.T) {
 		cluster.Answer = func(call string) (any, error) {
 			switch nameOf(call) {
 			case "@trial":
-				return map[string]any{"replaces": hash1, "rows": 7}, nil
+				return map[string]any{"replaces": hash1, "rows": 7, "writes": []any{}}, nil
 			case "@progress":
 				if polls++; polls < 70 {
 					return left(going), nil

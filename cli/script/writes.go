@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,13 +34,12 @@ func (c *conversion) add(page answer) error {
 }
 
 // changesRows reports whether convert may change a row.
-func (c *conversion) changesRows() bool {
-	for _, w := range c.writes {
-		if w.Changed > 0 {
-			return true
-		}
-	}
-	return c.uncounted > 0
+func (c *conversion) changesRows() bool { return changesRows(c.writes) || c.uncounted > 0 }
+
+func changesRows(writes reserved.Writes) bool {
+	return slices.ContainsFunc(writes, func(w reserved.CollectionWrites) bool {
+		return w.Added+w.Changed+w.Deleted > 0
+	})
 }
 
 // writes returns the field of that name.
@@ -87,14 +87,15 @@ func (a answer) planned() reserved.Writes {
 type totalWrites struct {
 	mu       sync.Mutex
 	writes   reserved.Writes
+	risks    []string // see change.risks
 	machines int64
 }
 
-func (t *totalWrites) add(w reserved.Writes) {
+func (t *totalWrites) add(w reserved.Writes, risks ...string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.writes.Add(w...)
-	t.machines++
+	t.risks, t.machines = append(t.risks, risks...), t.machines+1
 }
 
 // print prints the sum, unless the output is JSON, which has the writes of each machine.

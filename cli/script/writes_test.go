@@ -61,6 +61,7 @@ func TestPlanSumsThePagesAndSaysWhatItLacks(t *testing.T) {
 
 func TestPushFollowsTheVerdictOnTheInvariant(t *testing.T) {
 	file := script(t, "-- invariant\n"+string(scripting.Default().Text))
+	const planned = "@invariant @push(plan) @push"
 	verdict := func(v string) map[string]any { return map[string]any{"verdict": v, "why": "why"} }
 	for name, c := range map[string]struct {
 		earlierPages         int
@@ -68,12 +69,12 @@ func TestPushFollowsTheVerdictOnTheInvariant(t *testing.T) {
 		flag, calls, message string
 		code                 exit.Code
 	}{
-		"holds":     {0, verdict(""), "--plan=false", "@invariant @push", "", exit.OK},
+		"holds":     {0, verdict(""), "--plan=false", planned, "", exit.OK},
 		"breaks":    {0, verdict("breaks"), "--plan=false", "@invariant", "why; nothing", exit.Refused},
 		"in a plan": {0, verdict("breaks"), "--plan", "@invariant", "--skip-checks", exit.Refused},
-		"skipped":   {0, verdict("breaks"), "--skip-checks", "@push", "", exit.OK},
-		"unchecked": {0, verdict("unchecked"), "--plan=false", "@invariant @push", "first: why", exit.OK},
-		"0.7":       {2, nil, "--plan=false", "@invariant @push", "first: the node is of a", exit.OK},
+		"skipped":   {0, verdict("breaks"), "--skip-checks", "@push(plan) @push", "", exit.OK},
+		"unchecked": {0, verdict("unchecked"), "--plan=false", planned, "first: why", exit.OK},
+		"0.7":       {2, nil, "--plan=false", planned, "first: the node is of a", exit.OK},
 	} {
 		cluster := convertingCluster(c.earlierPages, c.verdict)
 		got := cluster.Run(t, New, "", "script", "push", file, c.flag)

@@ -68,5 +68,23 @@ var deploys = []Mutant{
 		Test: "TestPushWarnsOfFieldsThatARollbackHasLeft",
 		Old:  "f.isKept = !overwrites(next, number, p, name)",
 		New:  "f.isKept = false",
+	}, {
+		Name: "push: --strict lets a push erase a field",
+		File: "cli/script/gate.go", Package: "cli/script",
+		Test: "TestStrictPushRefusesRisks",
+		Old:  "if f.Removed > 0 {",
+		New:  "if false {",
+	}, {
+		Name: "push: --strict goes on after a warning",
+		File: "cli/script/losses.go", Package: "cli/script",
+		Test: "TestStrictPushRefusesRisks",
+		Old:  "c.risks = append(c.risks, warning)",
+		New:  "_ = c",
+	}, {
+		Name: "push: a terminal gets no time to interrupt",
+		File: "cli/script/gate.go", Package: "cli/script",
+		Test: "TestPushWithARiskWaitsOnATerminal",
+		Old:  "fleet.Pause(ctx, gateWait)",
+		New:  "fleet.Pause(ctx, 0)",
 	},
 }
