@@ -132,27 +132,31 @@ func (r *rollout) againstBaseline(m *fleet.Machine, h *health) *health {
 	return &rebased
 }
 
-// adviseOnGoingBack prints the rollback to the baseline, and another target if that may be better.
+// isOneWay reports whether the push has rewritten data, or its earlier run may have, and no
+// function takes that back.
+func (p *pushing) isOneWay() bool {
+	hasRewritten := p.hasWrites || p.rollout.earlier > 0 && len(p.rewrites) > 0
+	return hasRewritten && !slices.Contains(p.functions, "rollback")
+}
+
+// adviseOnGoingBack prints the rollback to the baseline, unless that would leave rewritten data.
 func (r *rollout) adviseOnGoingBack(o connect.Options) {
+	if p, ok := r.operation.(*pushing); ok && p.isOneWay() {
+		fmt.Fprintln(o.Err, "this version rewrites data and has no function rollback, so if it is "+
+			"faulty, go forward: push a mended version with the same convert and migrate, and guard its "+
+			"migrate with from, so that the migrated machines skip it")
+		return
+	}
 	u, ok := r.operation.(undoable)
 	base, highest := r.baseline()
 	if !ok || base == 0 {
 		return
 	}
-	flag, field := u.undo()
+	flag, _ := u.undo()
 	fmt.Fprintf(o.Err, "to go back, run: raft-client script rollback %s %d --on-machine %s%s%s\n",
 		flag, base, quote.Shell(o.Pattern), fleet.ExceptSuffix(r.except), r.flags)
 	if highest > base {
 		fmt.Fprintf(o.Err, "that also undoes the push of version %d, which has not finished; if that "+
 			"version works, use %s %[1]d\n", highest, flag)
-	}
-	for _, m := range r.watched[r.earlier:] {
-		if from := r.origins.of[m]; field == "version" && from.replaced == base && from.previous > 0 &&
-			len(r.before[m].crashing) > 0 {
-			quote.Fprintf(o.Err, "%v kept failing with script errors in version %d on %s; to go back "+
-				"further, use %s %d\n",
-				r.before[m].crashing[0], base, m.Name, flag, from.previous)
-			return
-		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 // wantVersions checks the exit code, and the number of machines that run each of some versions.
@@ -115,16 +114,24 @@ func TestOneCrashOfAQuietMachineDelaysOneWaveAndIsNamed(t *testing.T) {
 	})
 }
 
-func TestAdviceSaysThatTheReplacedVersionCrashedToo(t *testing.T) {
-	f := newTenants(t, 4)
-	f.must(f.push(t.Context(), app(2, "")))
-	f.AdjustReplica = func(r *directory.Replica) {
-		problems["keeps failing"](r)
-		if strings.Contains(r.Machine, " v3 ") {
-			problems["conversion"](r)
-		}
+func TestStoppedPushThatHasRewrittenDataAdvisesGoingForward(t *testing.T) {
+	with := func(source, fields string) string {
+		return strings.Replace(source, "commands =", fields+" commands =", 1)
 	}
-	got := f.push(t.Context(), app(3, ""))
-	wantText(t, got.Err, "script rollback --to 2 ", 1)
-	wantText(t, got.Err, "to go back further, use --to 1\n", 1)
+	for fields, isForward := range map[string]bool{
+		scales:                                true,
+		atLeast2:                              true,
+		scales + "rollback = function() end,": false,
+		"migrate = function() end,":           false,
+	} {
+		withTraffic(t, 6, "", everyTenant, time.Second, func(f tenants) {
+			got := f.deploy(with(shop(2, alwaysCrashes), fields))
+			f.wantReached(got, exit.Unhealthy, 3)
+			if strings.Contains(got.Err, "go forward") != isForward ||
+				strings.Contains(got.Err, "to go back") == isForward {
+				f.t.Errorf("with %s: got %s", fields, got.Err)
+			}
+			f.wantVersions(f.deploy(with(shop(3, ""), fields)), exit.OK, map[int]int{3: 7})
+		})
+	}
 }

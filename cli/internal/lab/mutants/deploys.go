@@ -86,5 +86,11 @@ var deploys = []Mutant{
 		Test: "TestPushWithARiskWaitsOnATerminal",
 		Old:  "fleet.Pause(ctx, gateWait)",
 		New:  "fleet.Pause(ctx, 0)",
+	}, {
+		Name: "push: a stopped push advises a rollback that leaves the data migrated",
+		File: "cli/script/baseline.go", Package: "cli/script",
+		Test: "TestStoppedPushThatHasRewrittenDataAdvisesGoingForward",
+		Old:  "ok && p.isOneWay()",
+		New:  "ok && p.isOneWay() && false",
 	},
 }
