@@ -243,14 +243,15 @@ func (w *world) follow(r *release, got connecttest.Outcome, advice []string) {
 		w.finishConversions()
 	}
 	for _, line := range advice {
-		misfit := ""
+		var misfits []string
 		err := shell(line, func(words ...string) connecttest.Outcome {
 			w.events["advised command"]++
 			got, name := w.run(0, words...), words[slices.Index(words, "--on-machine")+1]
 			switch {
-			case strings.Contains(got.Out+got.Err, "do not fit") && w.amounts[name] != nil &&
-				!slices.Contains(r.lineage(), w.runs(name)):
-				misfit = name
+			case strings.Contains(got.Out+got.Err, "do not fit"):
+				misfits = slices.DeleteFunc(w.machines(name), func(m string) bool {
+					return m == w.template || slices.Contains(r.lineage(), w.runs(m))
+				})
 			case words[1] == "rollback":
 				w.events["advised rollback"]++
 			case words[1] == "show" && !slices.ContainsFunc(r.lineage(),
@@ -259,9 +260,10 @@ func (w *world) follow(r *release, got connecttest.Outcome, advice []string) {
 			}
 			return got
 		})
-		if misfit != "" {
-			w.drop(misfit)
-		} else {
+		for _, name := range misfits {
+			w.drop(name)
+		}
+		if len(misfits) == 0 {
 			w.must(err)
 		}
 	}

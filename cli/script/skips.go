@@ -203,10 +203,7 @@ func (j *jump) missed(ctx context.Context) (all []missed) {
 		}
 		rewrites := slices.Clone(j.rewritesOf(ctx, k))
 		rewrites = slices.DeleteFunc(rewrites, func(r scripting.Rewrite) bool {
-			isSame := func(own scripting.Rewrite) bool { return own.Includes(r) && r.Includes(own) }
-			isLeftIn := len(all) == 0 && slices.ContainsFunc(
-				slices.Concat(j.rewritesOf(ctx, j.own[0]), j.rewritesOf(ctx, j.base)), isSame)
-			return isLeftIn || j.isDoneByStray(ctx, r, k)
+			return len(all) == 0 && j.isLeftIn(ctx, r, k) || j.isDoneByStray(ctx, r, k)
 		})
 		if len(rewrites) > 0 {
 			all = append(all, missed{k, rewrites, before})
@@ -216,6 +213,20 @@ func (j *jump) missed(ctx context.Context) (all []missed) {
 		}
 	}
 	return all
+}
+
+// isLeftIn reports whether r, a function of k, is one that the machine has run, and has not
+// replaced by another before the version of k.
+func (j *jump) isLeftIn(ctx context.Context, r scripting.Rewrite, k keptScript) bool {
+	for _, s := range append(slices.Clone(j.strays), j.base) {
+		for _, own := range j.rewritesOf(ctx, s) {
+			isSame := own.Includes(r) && r.Includes(own)
+			if isSame || own.Name == r.Name && s.version < k.version {
+				return isSame
+			}
+		}
+	}
+	return false
 }
 
 // lacking returns the names of the functions of s whose work those of a later version do not do,

@@ -367,3 +367,15 @@ func TestPushNoticesASkippedConvertThatRepeatsAStatement(t *testing.T) {
 		t.Errorf("got %+v, want a refusal that names version 3", got)
 	}
 }
+
+// The template lags at version 2. Version 4 has its convert, but version 3 had another.
+func TestPushNoticesASkippedConvertThatAnEarlierVersionHad(t *testing.T) {
+	f := newLaggard(t, app(2, atLeast2), app(2, atLeast2))
+	f.Add(t, "t-2", "model", app(2, atLeast2), directory.Ready)
+	f.must(f.on("t-*", "push", script(t, app(3, atLeast3)), "--observe=0s"))
+	f.must(f.on("t-2", "push", script(t, app(4, atLeast2))))
+	got := f.on("t-*", "push", script(t, app(5, "")), "--observe=0s")
+	if got.Code != exit.Refused || !strings.Contains(got.Out, "skip convert.rows of version 4") {
+		t.Errorf("got %+v, want a refusal that names version 4", got)
+	}
+}

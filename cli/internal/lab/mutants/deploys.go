@@ -92,5 +92,11 @@ var deploys = []Mutant{
 		Test: "TestStoppedPushThatHasRewrittenDataAdvisesGoingForward",
 		Old:  "ok && p.isOneWay()",
 		New:  "ok && p.isOneWay() && false",
+	}, {
+		Name: "push: a convert counts as left in after another has replaced it",
+		File: "cli/script/skips.go", Package: "cli/script",
+		Test: "TestPushNoticesASkippedConvertThatAnEarlierVersionHad",
+		Old:  "isSame || own.Name == r.Name && s.version < k.version",
+		New:  "isSame",
 	},
 }
