@@ -20,6 +20,6 @@
 //	calls.go        @calls
 //	script.go       @script, @progress, @describe, @files, @routes and @timezones
 //	trial.go        @trial and @rehearse, which try a push
-//	losses.go       @losses, the warnings before a push
+//	losses.go       @losses, the warnings before a push; leftovers.go has those after a rollback
 //	invariant.go    @invariant; copies.go bounds the memory of its copies
 package views
