@@ -247,6 +247,10 @@ func (w *world) follow(r *release, got connecttest.Outcome, advice []string) {
 		err := shell(line, func(words ...string) connecttest.Outcome {
 			w.events["advised command"]++
 			got, name := w.run(0, words...), words[slices.Index(words, "--on-machine")+1]
+			if got.Code == exit.Refused && strings.Contains(got.Out, "lists no conversion") {
+				w.finishConversions() // an advised rollback has resumed one
+				got = w.run(0, words...)
+			}
 			switch {
 			case strings.Contains(got.Out+got.Err, "do not fit"):
 				misfits = slices.DeleteFunc(w.machines(name), func(m string) bool {

@@ -34,7 +34,7 @@ const (
 )
 
 // failedSeeds have failed once, and run with the usual ones.
-var failedSeeds = []uint64{90300083, 123000062, 123000068, 123001128}
+var failedSeeds = []uint64{90300083, 123000062, 123000068, 123001128, 123101776}
 
 // wantedEvents must each occur within usualSeeds, so that refusing everything does not pass.
 var wantedEvents = []string{
