@@ -62,6 +62,35 @@ func TestPushRefusesToRepeatAMigrationThatARollbackHasLeft(t *testing.T) {
 	}
 }
 
+func TestPushRefusesAMigrationThatHarmsOnceAndThenSettles(t *testing.T) {
+	each := func(body string) string { return "for k, r in rows:pairs() do " + body + " end" }
+	for name, c := range map[string]struct{ row, body, refusal string }{
+		"changed field": {`{"euros":5}`, each("rows:set(k, { cents = (r.euros or 0) * 100 })"),
+			"overwrites cents in 'rows'"},
+		"removed field": {`{"phone":"1"}`, each("rows:set(k, { mobile = r.phone })"),
+			"overwrites mobile in 'rows'"},
+		"scalar": {`"yes"`, each(`rows:set(k, r == "yes")`), "does not recompute"},
+		"deleted row": {`"yes"`, each(`if r == "yes" then rows:set(k, 1) else rows:delete(k) end`),
+			"deletes rows of 'rows'"},
+		"added field":  {`{"n":1}`, each("r.tag = r.tag or 1 rows:set(k, r)"), ""},
+		"outdated sum": {`5`, `sum:set(0) ` + each("sum:set(sum:get() + r)"), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newTenants(t, 0)
+			second := "local sum = state.value('sum', 0)\n" +
+				typedApp(2, "any", "migrate = function() "+c.body+" end,")
+			f.Add(t, "t-1", "", typedApp(1, "any", ""), directory.Ready)
+			f.must(f.calls("t-1", "put", "a", c.row))
+			f.must(f.on("t-1", "push", script(t, second)))
+			f.must(f.on("t-1", "rollback"))
+			if c.refusal == "" { // so that migrate has work
+				f.must(f.calls("t-1", "put", "b", c.row))
+			}
+			f.wantRepetition("t-1", second, c.refusal)
+		})
+	}
+}
+
 // withMail configures the service mail.
 func withMail(_ string, s *core.NodeStatus) {
 	s.Services = []core.ServiceStatus{{Name: "mail", IsConfigured: true}}

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -49,31 +50,72 @@ func migrate(
 	return nil
 }
 
-// MigrateAgain runs migrate once more on a copy that ChangeCopy has changed, with the same time and
-// randomness. It names something that this run has changed, or returns an empty string.
+// Row identifies a row of a space.
+type Row struct{ collection, key string }
+
+// Overwritten examines the migrate that ChangeCopy has run, before the commit. lost describes a
+// field that it has changed or removed, or rows that it has deleted; it is empty if there are none.
+// scalars are the changed rows that were no tables.
+func (t *Trial) Overwritten(space *state.Space) (lost string, scalars []Row) {
+	for _, w := range MigrationWrites(t.s, space) {
+		if w.Deleted > 0 {
+			return "deletes rows of " + describeCollection(w.Collection), nil
+		}
+		for _, f := range append(w.Fields, w.Others) {
+			if f.Changed+f.Removed > 0 {
+				return "overwrites " + cmp.Or(f.Field, "fields") + " in " +
+					describeCollection(w.Collection), nil
+			}
+		}
+	}
+	for _, w := range changesSince(space, t.s.MigrationMark) {
+		if w.Before == "" || t.s.Number(w.Collection) < 0 {
+			continue
+		}
+		r := value.NewReader(script.Raw(w.Before))
+		if head, _ := r.Next(); head.Kind != value.Map && head.Kind != value.Array {
+			scalars = append(scalars, Row{w.Collection, strings.Clone(w.Key)})
+		}
+	}
+	return "", scalars
+}
+
+// MigrateAgain deletes some rows of a copy that ChangeCopy has changed, and runs migrate once more,
+// with the same time and randomness. It names something that is not as it was before the call, or
+// returns an empty string.
 func (t *Trial) MigrateAgain(
-	e *core.Entry, space *state.Space, fx *effects.Store,
+	e *core.Entry, space *state.Space, fx *effects.Store, without []Row,
 ) (changed string, f *core.Failure) {
 	t.s.ContinueDraws(t.old) // which has drawn nothing
 	mark, timers := space.Mark(), fx.TimerBytes()
+	for _, r := range without {
+		space.Set(t.s.Number(r.collection), script.Raw(r.key), nil)
+	}
 	if f := callWithVersion(t.s, e, space, fx, script.Migrate, t.old.Version).Failure; f != nil {
 		return "", f
 	}
-	type row struct{ collection, key string }
-	names, isSeen := space.Names(), map[row]bool{}
+	switch changes := changesSince(space, mark); {
+	case len(changes) > 0:
+		return describeCollection(changes[0].Collection), nil
+	case fx.TimerBytes() != timers:
+		return "the timers", nil
+	}
+	return "", nil
+}
+
+// changesSince returns the first write to each row whose value is not the one that it had at mark.
+func changesSince(space *state.Space, mark int) (changes []state.Write) {
+	names, isSeen := space.Names(), map[Row]bool{}
 	space.Writes(mark, func(w state.Write) {
-		if r := (row{w.Collection, w.Key}); changed == "" && !isSeen[r] {
+		if r := (Row{w.Collection, w.Key}); !isSeen[r] {
 			isSeen[r] = true
 			now, _ := space.Live().Get(slices.Index(names, w.Collection), script.Raw(w.Key))
 			if now != w.Before {
-				changed = describeCollection(w.Collection)
+				changes = append(changes, w)
 			}
 		}
 	})
-	if changed == "" && fx.TimerBytes() != timers {
-		changed = "the timers"
-	}
-	return changed, nil
+	return changes
 }
 
 // describeCollection names a collection of a space in the terms of a script.

@@ -221,9 +221,9 @@ func (t *Trial) ChangeCopy(
 	if f != nil || !Migrates(t.s, last) {
 		return false, f
 	}
-	mark := space.Mark()
+	t.s.MigrationMark = space.Mark()
 	f = callWithVersion(t.s, e, space, fx, script.Migrate, last.Version).Failure
-	return space.Mark() != mark, f
+	return space.Mark() != t.s.MigrationMark, f
 }
 
 // LoadTarget loads a new version of the running script, an earlier one, or without a text the

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -17,9 +18,9 @@ import (
 
 // This file describes what a rollback has left in the data, and a push would take up again.
 
-// repeatedMigration returns a note if a rollback has left a migration in the data, unless running
-// the migrate of next twice is the same as running it once. Clients refuse the push by the words
-// of the note up to the semicolon, so these must never change. next is of no use afterwards.
+// repeatedMigration returns a note if a rollback has left a migration in the data, unless the
+// migrate of next passes harmOf. Clients refuse the push by the words of the note up to the
+// semicolon, so these must never change. next is of no use afterwards.
 func (v *View) repeatedMigration(next *script.Script) []string {
 	at, left := slices.Index(v.v.Names(), stored.MigratedName), 0
 	if at < 0 || !takeover.Migrates(next, v.s) {
@@ -29,7 +30,7 @@ func (v *View) repeatedMigration(next *script.Script) []string {
 	if left <= v.s.Version {
 		return nil
 	}
-	outcome := v.migrateTwice(next)
+	outcome := v.tryMigrate(next)
 	if outcome == "" {
 		return nil
 	}
@@ -38,10 +39,11 @@ func (v *View) repeatedMigration(next *script.Script) []string {
 		v.s.Version, outcome)}
 }
 
-// migrateTwice runs migrate twice on a copy of the state. It describes what the second run changes,
-// or why that is not known. The result is empty if it changes nothing.
-func (v *View) migrateTwice(next *script.Script) (outcome string) {
-	const untried = "cannot be tried twice: "
+// untried begins the outcome of a trial that has no result.
+const untried = "cannot be tried twice: "
+
+// tryMigrate returns the result of harmOf for a copy of the state.
+func (v *View) tryMigrate(next *script.Script) (outcome string) {
 	old, err := v.installed.NewUnrecorded()
 	if err != nil {
 		return untried + err.Error()
@@ -49,22 +51,39 @@ func (v *View) migrateTwice(next *script.Script) (outcome string) {
 	c := v.newCheck(takeover.NewTrial(nil, nil, old, next))
 	next.Watch(c.isAbandoned)
 	hasRoom := c.onCopy(func(space *state.Space, fx *effects.Store) {
-		if _, f := c.trial.ChangeCopy(&c.entry, space, fx); f != nil {
-			outcome = untried + f.Message
-			return
-		}
-		space.Commit()
-		fx.Commit()
-		if changed, f := c.trial.MigrateAgain(&c.entry, space, fx); f != nil {
-			outcome = "fails if it runs twice: " + f.Message
-		} else if changed != "" {
-			outcome = "each run changes " + changed + " again"
-		}
+		outcome = harmOf(c.trial, &c.entry, space, fx)
 	})
 	if !hasRoom {
 		return untried + noRoomForCopy
 	}
 	return outcome
+}
+
+// harmOf describes the harm that migrate may do to migrated data, or returns an empty string. The
+// first run is a repetition already, and may do harm that a second run does not add to. So:
+//
+//  1. The second run changes nothing.
+//  2. The first run deletes no row, and changes or removes no field.
+//  3. A third run restores the scalars that the first has changed, after they have been deleted.
+func harmOf(t *takeover.Trial, e *core.Entry, space *state.Space, fx *effects.Store) string {
+	if _, f := t.ChangeCopy(e, space, fx); f != nil {
+		return untried + f.Message
+	}
+	lost, scalars := t.Overwritten(space)
+	space.Commit()
+	fx.Commit()
+	switch changed, f := t.MigrateAgain(e, space, fx, nil); {
+	case f != nil:
+		return "fails if it runs twice: " + f.Message
+	case changed != "":
+		return "each run changes " + changed + " again"
+	case len(scalars) == 0:
+		return lost
+	}
+	if changed, f := t.MigrateAgain(e, space, fx, scalars); f != nil || changed != "" {
+		return "overwrites values that it does not recompute from other rows"
+	}
+	return ""
 }
 
 // maxProbedRows is the number of rows on which convert must show that it overwrites a field.
