@@ -56,7 +56,11 @@ func TestPushRefusesToRepeatAMigrationThatARollbackHasLeft(t *testing.T) {
 				f.must(f.push(t.Context(), app(2, c.first)))
 				f.must(f.on(target, strings.Fields("rollback --to=1 "+c.flag)...))
 				f.wantRepetition(target, app(c.version, c.second), c.refusal)
-				wantText(t, f.must(f.push(t.Context(), app(8, migrate(eachRow)))), stayedMigrated, 0)
+				later := ""
+				if c.second == "" { // no migrate has taken the data over
+					later = "each run changes 'rows' again"
+				}
+				f.wantRepetition(target, app(8, migrate(eachRow)), later)
 			})
 		}
 	}
@@ -87,6 +91,26 @@ func TestPushRefusesAMigrationThatHarmsOnceAndThenSettles(t *testing.T) {
 				f.must(f.calls("t-1", "put", "b", c.row))
 			}
 			f.wantRepetition("t-1", second, c.refusal)
+		})
+	}
+}
+
+func TestMigrationStaysLeftUntilAKeptScriptHasAMigrate(t *testing.T) {
+	const always = "migrate = function() " + eachRow + " end,"
+	for name, c := range map[string]struct{ second, fourth, refusal string }{
+		"hotfixes":        {"", always, "each run changes 'rows' again"},
+		"guarded by from": {"", scales, ""},
+		"earlier migrate": {"migrate = function() end,", always, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newTenants(t, 0)
+			f.Add(t, "t-1", "", typedApp(1, "integer", ""), directory.Ready)
+			f.must(f.calls("t-1", "put", "a", "5"))
+			f.must(f.on("t-1", "push", script(t, typedApp(2, "integer", always))))
+			f.must(f.on("t-1", "rollback"))
+			f.wantRepetition("t-1", typedApp(2, "integer", c.second), "")
+			f.wantRepetition("t-1", typedApp(3, "integer", ""), "")
+			f.wantRepetition("t-1", typedApp(4, "integer", c.fourth), c.refusal)
 		})
 	}
 }

@@ -31,7 +31,7 @@ func IsNote(note any) bool {
 }
 
 // IsUndone reports whether the retained log of a machine shows that undos have taken back all
-// migrations above the running version. losses is the query that has had the note.
+// migrations that rollbacks have left. losses is the query that has had the note.
 func IsUndone(ctx context.Context, o connect.Options, losses []byte) (isUndone bool, err error) {
 	err = source.Retry(func() error {
 		request := source.Request{Source: source.OfCluster(o), NeedsEntries: true}
@@ -58,6 +58,7 @@ type past struct {
 type push struct {
 	index   core.Index
 	version int
+	isLeft  bool // its version was rolled back
 }
 
 func newPast(spans []moment.Span, o moment.Options) *past {
@@ -94,9 +95,9 @@ func (p *past) mayHaveUndo(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// findPushes returns the pushes of versions above the running one, unless a function rollback has
-// reversed them. It returns none if the data may have been migrated before the log begins, or
-// before the machine got its script.
+// findPushes returns the pushes that were rolled back, unless a function rollback has reversed them
+// or a migrate of at least their version stands. It returns none if the data may have been migrated
+// before the log begins, or before the machine got its script.
 func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ error) {
 	r, m, err := p.open(ctx, p.first)
 	if err != nil {
@@ -113,17 +114,26 @@ func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ err
 		case running.Name != before.Name:
 			origin, wasMigrated, all = running, false, nil
 		case running.Version > before.Version && slices.Contains(m.Functions(), "migrate"):
-			all = append(all, push{e.Index, running.Version})
+			all = append(all, push{index: e.Index, version: running.Version})
 		case running.Version < before.Version && isReversed && last >= 0 &&
 			all[last].version == before.Version:
 			all = all[:last]
+		}
+		for i := range all {
+			all[i].isLeft = all[i].isLeft || all[i].version > running.Version
 		}
 		return err
 	})
 	if err != nil || wasMigrated || origin.Version > running.Version {
 		return nil, err
 	}
-	return slices.DeleteFunc(all, func(one push) bool { return one.version <= running.Version }), nil
+	standing := 0
+	for _, one := range all {
+		if !one.isLeft {
+			standing = max(standing, one.version)
+		}
+	}
+	return slices.DeleteFunc(all, func(one push) bool { return one.version <= standing }), nil
 }
 
 // callsRollback reports whether an entry would call the function rollback of the running script.

@@ -161,3 +161,18 @@ func (i *Script) LoadTarget(
 	}
 	return next, s, nil
 }
+
+// KeepsMigrateSince reports whether this script, of which s is an interpreter, or one in its
+// history has a migrate and at least a version. One that does not load counts as having none.
+func (i *Script) KeepsMigrateSince(s *script.Script, version int) bool {
+	if i.Version >= version && s.Has(script.Migrate) {
+		return true
+	}
+	return slices.ContainsFunc(i.Previous, func(e Past) bool {
+		if e.Version < version {
+			return false
+		}
+		_, earlier, err := e.load(i.readers, i.Open)
+		return err == nil && earlier.Has(script.Migrate)
+	})
+}

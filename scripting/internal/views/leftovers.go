@@ -27,7 +27,7 @@ func (v *View) repeatedMigration(next *script.Script) []string {
 		return nil
 	}
 	script.Walk(v.v, at, func(p state.Pair) { left = max(left, script.VersionIn(p.Val)) })
-	if left <= v.s.Version {
+	if left == 0 || v.installed.KeepsMigrateSince(v.s, left) {
 		return nil
 	}
 	outcome := v.tryMigrate(next)
