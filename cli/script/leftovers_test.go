@@ -37,6 +37,7 @@ func TestPushRefusesToRepeatAMigrationThatARollbackHasLeft(t *testing.T) {
 		"later version":        {scales, "", 7, scales, "each run changes 'rows' again"},
 		"function is left out": {scales + undoes, "--skip-function", 2, scales, "changes 'rows'"},
 		"timer":                {scales, "", 2, migrate(`timer.at(1e9, "ring")`), "the timers"},
+		"event":                {scales, "", 2, migrate(`emit("bonus", {})`), "the events"},
 		"outside call":         {scales, "", 2, migrate(`mail:call({})`), "the outside calls"},
 		"second run fails": {scales, "", 2, migrate(`assert(not rows:get("b")) rows:set("b", 1)`),
 			"fails if it runs twice"},

@@ -99,6 +99,8 @@ func (t *Trial) MigrateAgain(
 		return describeCollection(changes[0].Collection), nil
 	case fx.TimerBytes() != timers:
 		return "the timers", nil
+	case fx.MadeBytes() > 0:
+		return "the events", nil
 	}
 	return "", nil
 }
