@@ -186,3 +186,18 @@ func TestPushWithARiskWaitsOnATerminal(t *testing.T) {
 		}
 	}
 }
+
+func TestStrictPushOnlyWarnsOfAStepThatWasSkippedEarlier(t *testing.T) {
+	f := newTenants(t, 0)
+	version := func(n int, fields string) string { return script(t, typedApp(n, "integer", fields)) }
+	f.Add(t, "t-0", "", typedApp(1, "integer", ""), directory.Ready)
+	f.Add(t, "t-1", "t-0", typedApp(1, "integer", ""), directory.Ready)
+	f.must(f.calls("t-1", "put", "a", "5"))
+	f.must(f.on("t-0", "push", version(2, scales)))
+	f.must(f.on("t-0", "push", version(3, "")))
+	f.must(f.on("t-1", "push", version(3, ""), "--skip-checks"))
+	got := f.on("t-*", "push", version(4, ""), "--strict", "--observe=0s")
+	f.must(got)
+	wantText(t, got.Err, "has not run the same scripts", 1)
+	f.wantRunning(4)
+}

@@ -73,8 +73,10 @@ func (c *change) checkUndone(ctx context.Context, losses []byte, note any) error
 		note)}
 }
 
-// aboutNoData matches the warnings of a machine that are no risk to its data.
-var aboutNoData = regexp.MustCompile(`^(the machine has stored no row|raft-client export of)`)
+// noRisk matches the warnings that do not say that this push may harm data.
+var noRisk = regexp.MustCompile(`^(the machine has stored no row|raft-client export of` +
+	`|the machine has not run the same scripts` + // an earlier push has done that; see warnOfPast
+	`|this user may not (list the machines|read the script of the template))`) // see checkName
 
 // warn prints a warning about the data, once.
 func (c *change) warn(warning string) {
@@ -95,7 +97,7 @@ func (c *change) note(warning string) {
 
 // addRisk records a warning for the gate, and reports whether it is new.
 func (c *change) addRisk(warning string) (isNew bool) {
-	if isNew = !slices.Contains(c.risks, warning); isNew && !aboutNoData.MatchString(warning) {
+	if isNew = !slices.Contains(c.risks, warning); isNew && !noRisk.MatchString(warning) {
 		c.risks = append(c.risks, warning)
 	}
 	return isNew
