@@ -206,3 +206,19 @@ func TestPushWarnsOfFieldsThatARollbackHasLeft(t *testing.T) {
 		}
 	}
 }
+
+func TestPushWarnsOfANestedFieldUnlessConvertOverwritesIt(t *testing.T) {
+	const old, both = "{ c: { phone: string } }", "{ c: { phone: string, mobile: string } }"
+	for value, want := range map[string]int{"r.c.phone": 0, "r.c.mobile or r.c.phone": 1} {
+		f := newTenants(t, 0)
+		second := script(t, typedApp(2, both,
+			"convert = { rows = function(r) r.c.mobile = "+value+" return r end },"))
+		f.Add(t, "t-1", "", typedApp(1, old, ""), directory.Ready)
+		f.must(f.on("t-1", "push", second))
+		f.must(f.calls("t-1", "put", "a", `{"c":{"phone":"1","mobile":"1"}}`))
+		f.must(f.on("t-1", "rollback"))
+		got := f.on("t-1", "push", second)
+		f.must(got)
+		wantText(t, got.Err, "mobile is left in 1 row", want)
+	}
+}

@@ -151,19 +151,30 @@ func overwrites(s *script.Script, number int, row state.Pair, field string) bool
 	return f == nil && otherFailure == nil && converted == otherConverted
 }
 
-// withOtherValue replaces the value of a field of a stored table. ok is false if the table itself
-// lacks the field. What is stored has been checked, so errors are not.
+// withOtherValue replaces the values of a field in a stored value, at any depth. ok is false if
+// there is none. What is stored has been checked, so errors are not.
 func withOtherValue(row, field string) (_ string, ok bool) {
 	r := value.NewReader(script.Raw(row))
-	head, _ := r.Next()
-	for i := 0; head.Kind == value.Map && i < head.Len; i++ {
-		key, _ := r.Next()
-		from := r.Pos()
-		_ = r.Skip()
-		if key.Kind == value.String && string(key.Bytes) == field {
-			other := value.AppendString(nil, "another value than "+field)
-			return row[:from] + string(other) + row[r.Pos():], true
+	var other []byte // stands for row[:copied]
+	copied := 0
+	var visit func()
+	visit = func() {
+		head, _ := r.Next()
+		for i := 0; (head.Kind == value.Map || head.Kind == value.Array) && i < head.Len; i++ {
+			var key value.Token
+			if head.Kind == value.Map {
+				key, _ = r.Next()
+			}
+			if key.Kind != value.String || string(key.Bytes) != field {
+				visit()
+				continue
+			}
+			other = append(other, row[copied:r.Pos()]...)
+			other = value.AppendString(other, "another value than "+field)
+			_ = r.Skip()
+			copied = r.Pos()
 		}
 	}
-	return "", false
+	visit()
+	return string(other) + row[copied:], copied > 0
 }
