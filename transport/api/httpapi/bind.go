@@ -106,9 +106,10 @@ func (x *exchange) doNamed(c byname.Call) (core.Reply, error) {
 	reply, err := x.do(core.RequestCommand, b.request())
 	f, isRefused := errors.AsType[*core.Failure](err)
 	switch {
+	case errors.Is(err, core.ErrUnknownOutcome): // a script that was pushed meanwhile may have run it
+	case unbound != nil && err != nil && x.options.Key == "":
+		return core.Reply{}, unbound // with a key, an earlier script may have answered
 	case !isRefused || !b.isNamed:
-	case unbound != nil && x.options.Key == "": // with a key, an earlier script may have answered
-		return core.Reply{}, unbound
 	case f.Code == "key_reused" && b.plain != nil: // perhaps by this command, in its plain form
 		return x.do(core.RequestCommand, b.plain)
 	case reserved.LacksCommand(f, byname.Name):

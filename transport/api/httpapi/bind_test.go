@@ -103,3 +103,27 @@ func TestMachineCountsACallWithAnUnknownName(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+// failingCommands is a node that answers queries, and fails each command with an error.
+type failingCommands struct {
+	*lagging
+	err error
+}
+
+func (f failingCommands) Submit(requests []core.Request) {
+	for _, r := range requests {
+		if r.Kind == core.RequestCommand {
+			r.Caller.Replied(r.Token, core.Reply{Err: f.err})
+		} else {
+			f.lagging.Submit([]core.Request{r})
+		}
+	}
+}
+
+func TestUnknownNameIsMalformedAlthoughTheNodeTakesNoCommand(t *testing.T) {
+	for _, err := range []error{core.ErrFull, core.ErrBusy} {
+		l := newLagging(t, scripting.NewestLanguage)
+		l.url = serve(t, httpapi.Config{}, failingCommands{l, err})
+		l.wantPay("payer=ann", "no parameter payer; parameters: from, to, amount")
+	}
+}
