@@ -78,6 +78,9 @@ func (c *change) rollback(
 			if err := verify(); err != nil {
 				return nil, err
 			}
+			if source, _ := running["source"].(string); skips {
+				c.warnOfSkippedFunction(source)
+			}
 			return last()
 		})
 	case skips:
@@ -88,6 +91,14 @@ func (c *change) rollback(
 		return nil, err
 	}
 	return last()
+}
+
+// warnOfSkippedFunction says what the function rollback of a source would have prevented. The
+// machine's own warnings assume that it is called.
+func (c *change) warnOfSkippedFunction(source string) {
+	if strings.Contains(source, "rollback") {
+		c.note("without the function rollback, the data stays as it was converted or migrated")
+	}
 }
 
 // functionFailure returns the failure of a function rollback in err, or nil.

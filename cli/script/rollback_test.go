@@ -269,3 +269,15 @@ func TestTemplateGoesBackLastAndOnlyWithAllTenants(t *testing.T) {
 		t.Errorf("got the order %v, want the template last", order)
 	}
 }
+
+func TestSkippingWarnsOnlyOfAFunctionThatExists(t *testing.T) {
+	for fields, want := range map[string]int{"": 0, "rollback = function() end,": 1} {
+		f := newTenants(t, 0)
+		f.Add(t, "t-1", "", typedApp(1, "integer", ""), directory.Ready)
+		f.must(f.push(t.Context(), typedApp(2, "integer", fields)))
+		for _, flag := range []string{"--plan", "--to=1"} {
+			got := f.on("t-1", "rollback", "--skip-function", "--output=json", flag)
+			wantText(t, f.must(got), `"warnings"`, want)
+		}
+	}
+}

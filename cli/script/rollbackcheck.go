@@ -168,6 +168,12 @@ func (b *rollingBack) planWay(
 	} else {
 		report, err = verify()
 	}
+	if source, _ := running["source"].(string); err == nil && b.skips {
+		c.warnOfSkippedFunction(source)
+		for _, between := range sources[:len(sources)-1] {
+			c.warnOfSkippedFunction(string(between.Text))
+		}
+	}
 	if err != nil || hasBuilds && len(sources) == 1 { // run has warned
 		return report, err
 	}

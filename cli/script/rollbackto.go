@@ -106,9 +106,6 @@ func (b *rollingBack) hasEarlier(ctx context.Context, s session, running answer)
 func (b *rollingBack) check(
 	ctx context.Context, c *change, m *fleet.Machine, running answer,
 ) error {
-	if b.skips { // the machine's own warnings assume that the function is called
-		c.note("without the function rollback, the data stays as it was converted or migrated")
-	}
 	if b.flags == "" && m.Name == "" { // it has no template, and refuses by itself
 		return nil
 	}

@@ -55,8 +55,8 @@ func OfRollback(rows Rows, running, next Subject) (warnings []string) {
 	if running.Has(script.Migrate) && !running.Has(script.Rollback) &&
 		next.Version < running.Version {
 		warnings = append(warnings, fmt.Sprintf("version %d has migrate and no rollback, so the data "+
-			"stays migrated; a second push of it gets from = %d, and runs its migrate on that data again. "+
-			"Unless that recomputes its result, first take back the earlier push with log undo",
+			"stays migrated; the next migrate gets from = %d. Unless that recomputes its result, "+
+			"take back the earlier push with log undo before you push it",
 			running.Version, next.Version))
 	}
 	var mended []string

@@ -12,8 +12,13 @@ const walkPage = 256
 
 // Walk calls f for every row of a collection, in the order of their keys.
 func Walk(view *state.View, number int, f func(state.Pair)) {
+	WalkUntil(func() bool { return false }, view, number, f)
+}
+
+// WalkUntil is Walk, but asks isOver before each page of rows.
+func WalkUntil(isOver func() bool, view *state.View, number int, f func(state.Pair)) {
 	var page []state.Pair
-	for lo := ""; ; lo = page[len(page)-1].Key + "\x00" {
+	for lo := ""; !isOver(); lo = page[len(page)-1].Key + "\x00" {
 		if page = view.Page(page[:0], number, lo, "", walkPage); len(page) == 0 {
 			return
 		}

@@ -119,7 +119,8 @@ func (v *View) leftFieldsOf(collection string, next *script.Script) map[string]l
 		return nil
 	}
 	fields, limit := map[string]leftField{}, int(v.s.Limits().Steps)
-	script.Walk(v.v, slices.Index(v.v.Names(), collection), func(p state.Pair) {
+	at := slices.Index(v.v.Names(), collection)
+	script.WalkUntil(v.request.IsAbandoned, v.v, at, func(p state.Pair) {
 		names := was.Undeclared(script.Raw(p.Val), limit)
 		var ignored []string
 		if now := next.RowType(number); now != nil && names != nil {
