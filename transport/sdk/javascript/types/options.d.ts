@@ -51,7 +51,7 @@ export interface DropOptions {
 }
 export interface QueryOptions {
     read?: ReadLevel;
-    /** The seconds by which a `bounded` read may be behind. */
+    /** For `bounded`: the most seconds since the node heard from a leader. Data may be older. */
     maxStale?: number;
     /** A log index that the result must reflect, such as `client.index`. */
     atLeast?: number;
