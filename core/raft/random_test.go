@@ -24,6 +24,7 @@ var onceFailed = []uint64{
 	1724,    // a change made the vote of a replica with amnesia necessary
 	4904,    // a replica with an empty log forgot that it had voted, and refused all further votes
 	16821,   // learners without a leader did not forget it, and did not vote
+	4021518, // barred voters competed with one that had their log and could lead
 	2063543, // a learner with the longest log blocked a voter whose log had its promotion
 }
 
