@@ -137,8 +137,10 @@ func (s scene) checkComplete(v *Verdict) {
 		}), s.End, "in %v, cluster why has none of %v about node %d: %s", s.Truth, causes, id, s.Text)
 	}
 	right := s.count(func(n Node) bool { return n.State == Running && n.Clock == 0 })
+	_, haveStopsEnded := s.steadyFor(2*SettleTime, s.Span)
 	for _, n := range s.Nodes {
 		switch {
+		case n.State == Stopped && !haveStopsEnded: // it answers until its routes have drained
 		case n.State != Running:
 			want("nodes that are down", n.ID, "down", "no_quorum", "nobody_answers")
 		case s.running() >= s.majority() && (s.mustFail(n.ID) || s.wasUnready(n.ID)):

@@ -2,6 +2,7 @@ package setups
 
 import (
 	"maps"
+	"os"
 	"slices"
 	"time"
 
@@ -137,5 +138,6 @@ func loseFounder(s *whole.Site) {
 	for _, h := range s.Hosts {
 		h.LoseDisk()
 	}
+	s.Check(os.RemoveAll(s.BackupDir)) // or a restore would find two clusters there
 	completeInit(s)
 }
