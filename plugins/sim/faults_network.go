@@ -14,7 +14,7 @@ type frame struct {
 	kind        core.MessageKind
 	bytes       []byte
 	incarnation uint32 // of the receiver when the frame was sent
-	change      bool   // the message requests a membership change
+	change      bool   // the message requests another membership or leader
 	delay       core.Instant
 	lost        bool
 	repeated    bool

@@ -105,8 +105,10 @@ func (n *Network) send(from *Host, to core.Addr, messages []core.Message) {
 		if receiver == nil {
 			continue
 		}
+		request := core.RequestKind(m.Round)
 		f := frame{link: link{from.ID, receiver.ID}, kind: m.Kind, bytes: data,
-			incarnation: receiver.incarnation, change: core.RequestKind(m.Round) == core.RequestChange}
+			incarnation: receiver.incarnation,
+			change:      request == core.RequestChange || request == core.RequestTransfer}
 		if n.Hold != nil && n.Hold(m) {
 			n.held = append(n.held, f)
 			continue
