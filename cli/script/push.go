@@ -80,10 +80,10 @@ func pushCommand(env connect.Env) *cli.Command {
 		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{planFlag(), forceFlag(), &cli.BoolFlag{
 			Name: "wait", Usage: "wait until all rows are converted, and show the progress",
 		}, &cli.BoolFlag{
-			Name: "strict", DisableDefaultText: true,
+			Name: "strict", Category: "data at risk", DisableDefaultText: true,
 			Usage: "refuse to erase values, to hide rows, or to go on after a warning about the data",
 		}, &cli.BoolFlag{
-			Name: "yes", DisableDefaultText: true,
+			Name: "yes", Category: "data at risk", DisableDefaultText: true,
 			Usage: "on a terminal, do not wait for Ctrl-C where --strict would refuse",
 		}, replayFlag(), source.FromFlag()}, rolloutFlags()),
 		Action: func(c *cli.Context) error {

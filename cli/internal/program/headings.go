@@ -44,6 +44,7 @@ var usualFlags = []string{
 	"advertise", "api-listen", "transport", "script", "data", "store", "backup", "routes.listen",
 	"log-level",
 	"endpoints", "timeout", "user", "token-file", "read", // of a client
+	"strict", "yes", // of a push
 }
 
 // maxCommands is the length of the longest list in which --help describes every command.
