@@ -22,7 +22,7 @@ var (
 )
 
 // fixed are the seeds that run in every test of the package. Together they reach every case.
-var fixed = []uint64{11, 1, 58}
+var fixed = []uint64{11, 1, 58, 5}
 
 func drawnScale() scale {
 	if *isTight {
