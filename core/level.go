@@ -17,8 +17,9 @@ const (
 	FeatureLevel6 FeatureLevel = 6 // version 0.6: language 10
 	FeatureLevel7 FeatureLevel = 7 // version 0.7: language 11
 	FeatureLevel8 FeatureLevel = 8 // version 0.8: language 12
+	FeatureLevel9 FeatureLevel = 9 // version 0.9
 
-	newestLevel = FeatureLevel8
+	newestLevel = FeatureLevel9
 )
 
 // The lowest level that enables each feature. Code that needs a feature compares with one of these.
@@ -93,6 +94,10 @@ const (
 	LevelLanguage12 = FeatureLevel8 // scripts may run in version 12 of the language
 
 	LevelKeptSessions = FeatureLevel8 // a leader tells whether a closed session has had a command
+
+	LevelBackup10 = FeatureLevel9 // a backup has version 10: readers of version 9 refuse the level
+
+	LevelLeftMigrations = FeatureLevel9 // every rollback or undo that leaves data migrated records it
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -18,13 +18,14 @@ const (
 	magic       = "tideback"
 	version     = 1 // of a file without a history, which earlier versions can read, too
 	withHistory = 2
-	withLevel   = 3 // as 2, with a feature level in the membership
-	withName    = 4 // as 3, with the name of a machine of the directory
-	withLevel4  = 5 // as 4, with the level core.LevelBackup5; the name may be empty
-	withLevel5  = 6 // as 5, with the level core.LevelBackup6, and Meta.Replicas
-	withLevel6  = 7 // as 6, with the level core.LevelBackup7
-	withLevel7  = 8 // as 7, with the level core.LevelBackup8
-	latest      = 9 // as 8, with a level of at least core.LevelBackup9
+	withLevel   = 3  // as 2, with a feature level in the membership
+	withName    = 4  // as 3, with the name of a machine of the directory
+	withLevel4  = 5  // as 4, with the level core.LevelBackup5; the name may be empty
+	withLevel5  = 6  // as 5, with the level core.LevelBackup6, and Meta.Replicas
+	withLevel6  = 7  // as 6, with the level core.LevelBackup7
+	withLevel7  = 8  // as 7, with the level core.LevelBackup8
+	withLevel8  = 9  // as 8, with the level core.LevelBackup9
+	latest      = 10 // as 9, with a level of at least core.LevelBackup10
 	fixedBytes  = 16
 	sumBytes    = 4
 	endBytes    = 4 + 8 + 8
@@ -103,8 +104,10 @@ func (m Meta) head() ([]byte, error) {
 	}
 	texts := []string{m.Machine, m.Version}
 	switch {
-	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup9:
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup10:
 		format, texts = latest, append(texts, m.Name)
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup9:
+		format, texts = withLevel8, append(texts, m.Name)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup8:
 		format, texts = withLevel7, append(texts, m.Name)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup7:

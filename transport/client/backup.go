@@ -15,7 +15,7 @@ import (
 var ErrBackup = errors.New("client: backup was interrupted")
 
 // backupFormat is the newest version of the file that this client can request.
-const backupFormat = 9
+const backupFormat = 10
 
 // Backup writes a copy of the state of the client's machine to w, in the format of package
 // persist/backup, with all checksums. It reconnects after an error and repeats the request for the
