@@ -105,18 +105,17 @@ func (m *Machine) rollback(e *core.Entry, a *requests.Arguments) (core.Result, e
 	if err != nil {
 		return core.Result{}, err
 	}
-	isLeft := false
-	if takeover.CallsRollback(m.state.Writer, s) && !skips {
+	isMended := takeover.CallsRollback(m.state.Writer, s) && !skips
+	if isMended {
 		if r := m.callRollback(e, m.state.Writer, s.Version); r.Failure != nil {
 			m.state.Space.Rollback(0)
 			m.state.Effects.Rollback(0)
 			return r, m.reloadBroken(e.Index)
 		}
-	} else {
-		isLeft, err = takeover.StaysMigrated(running, m.state.Space.Live(), s.Version)
-		if err != nil {
-			return core.Result{}, err
-		}
+	}
+	isLeft, err := takeover.StaysMigrated(e, m.level, running, &m.state, s.Version, isMended)
+	if err != nil {
+		return core.Result{}, err
 	}
 	r, err := m.replaceScript(e, next, s, running.Previous[1:], nil)
 	if isLeft && err == nil && r.Failure == nil {

@@ -41,6 +41,10 @@ func (t tapped) Language() uint32 {
 	return max(languageAt(t.m.level), t.m.installed.Load().Language)
 }
 
+func (t tapped) Level() core.FeatureLevel { return t.m.level }
+
+func (t tapped) Records() int { return t.m.state.Records() }
+
 func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure) {
 	space, f := t.migrate(s, e)
 	if f == nil {

@@ -36,9 +36,13 @@ func TestPushRefusesToRepeatAMigrationThatARollbackHasLeft(t *testing.T) {
 		"same file":            {scales, "", 2, scales, "each run changes 'rows' again"},
 		"later version":        {scales, "", 7, scales, "each run changes 'rows' again"},
 		"function is left out": {scales + undoes, "--skip-function", 2, scales, "changes 'rows'"},
-		"timer":                {scales, "", 2, migrate(`timer.at(1e9, "ring")`), "the timers"},
-		"event":                {scales, "", 2, migrate(`emit("bonus", {})`), "the events"},
-		"outside call":         {scales, "", 2, migrate(`mail:call({})`), "the outside calls"},
+		"function is for another version": {scales + "rollback = function(to) if to < 1 then " +
+			"rows:set('a', 5) end end,", "", 2, scales, "changes 'rows'"},
+		"function writes other rows": {scales + "rollback = function() rows:set('b', 0) end,", "", 2,
+			scales, "changes 'rows'"},
+		"timer":        {scales, "", 2, migrate(`timer.at(1e9, "ring")`), "the timers"},
+		"event":        {scales, "", 2, migrate(`emit("bonus", {})`), "the events"},
+		"outside call": {scales, "", 2, migrate(`mail:call({})`), "the outside calls"},
 		"second run fails": {scales, "", 2, migrate(`assert(not rows:get("b")) rows:set("b", 1)`),
 			"fails if it runs twice"},
 		"taken back":         {scales + undoes, "", 2, scales + undoes, ""},
@@ -77,6 +81,8 @@ func TestPushRefusesAMigrationThatHarmsOnceAndThenSettles(t *testing.T) {
 		"scalar": {`"yes"`, each(`rows:set(k, r == "yes")`), "does not recompute"},
 		"deleted row": {`"yes"`, each(`if r == "yes" then rows:set(k, 1) else rows:delete(k) end`),
 			"deletes rows of 'rows'"},
+		"emptied source": {`5`, `sum:set(0) ` + each("sum:set(sum:get() + r * 100) rows:set(k, 0)"),
+			"does not recompute"},
 		"added field":  {`{"n":1}`, each("r.tag = r.tag or 1 rows:set(k, r)"), ""},
 		"outdated sum": {`5`, `sum:set(0) ` + each("sum:set(sum:get() + r)"), ""},
 	} {
@@ -132,7 +138,7 @@ func (f tenants) wantRepetition(target, source, refusal string) {
 	for _, flag := range []string{"--plan", "--wait"} {
 		got := f.on(target, append(words, flag)...)
 		isRefused := got.Code == exit.Refused && strings.Contains(got.Out, stayedMigrated) &&
-			strings.Contains(got.Out, refusal)
+			strings.Contains(got.Out, refusal) && strings.Contains(got.Err, stayedMigrated)
 		isSilent := got.Code == exit.OK && !strings.Contains(got.Err, stayedMigrated)
 		if refusal != "" && !isRefused || refusal == "" && !isSilent {
 			f.t.Fatalf("with %s: got %+v, want the refusal %q", flag, got, refusal)
@@ -153,6 +159,39 @@ func TestTenantThatSignedUpWithAVersionIsNotMigratedToIt(t *testing.T) {
 	f.must(f.calls("t-1", "put", "a", "500"))
 	f.must(f.rollback(t.Context(), "--to=1"))
 	f.wantRepetition("t-*", second, "changes 'rows'")
+}
+
+// A tenant that begins with a version lacks the mark that the migrate of that version sets.
+func TestMarkOfAMigrationDoesNotHideItsRepetition(t *testing.T) {
+	for row, body := range map[string]string{
+		`500`: eachRow, `{"n":500}`: "for k, r in rows:pairs() do rows:set(k, { n = r.n * 100 }) end",
+	} {
+		for _, mark := range []string{"state.value('done')", "state.value('done', false)"} {
+			f, second := newTenants(t, 0), "local done = "+mark+"\n"+typedApp(2, "any",
+				"migrate = function() if done:get() then return end done:set(true) "+body+" end,")
+			f.Add(t, "t-0", "", typedApp(1, "any", ""), directory.Ready)
+			f.must(f.push(t.Context(), second))
+			f.Add(t, "t-1", "t-0", second, directory.Ready)
+			f.must(f.calls("t-1", "put", "a", row))
+			f.must(f.rollback(t.Context(), "--to=1"))
+			f.wantRepetition("t-1", second, "overwrites")
+		}
+	}
+}
+
+func TestPushWarnsIfConvertGivesDifferentScalarsOneValue(t *testing.T) {
+	for value, want := range map[string]exit.Code{"r.txet": exit.Refused, "r": exit.OK} {
+		f := newTenants(t, 0)
+		f.Add(t, "t-1", "", typedApp(1, "any", ""), directory.Ready)
+		f.must(f.calls("t-1", "put", "a", "tea"))
+		f.must(f.calls("t-1", "put", "b", "milk"))
+		got := f.on("t-1", "push", "--strict", script(t, typedApp(2, "any", "convert = { rows = "+
+			"function(r) return type(r) == 'table' and r or { text = "+value+" } end },")))
+		if warns := strings.Contains(got.Err, "2 different values"); got.Code != want ||
+			warns != (want == exit.Refused) {
+			t.Errorf("text = %s: got %+v, want the exit code %d", value, got, want)
+		}
+	}
 }
 
 func TestPushRefusesAMigrationThatAnOlderNodeCannotTry(t *testing.T) {

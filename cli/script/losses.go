@@ -38,8 +38,8 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 	}
 	warnings, _ := losses["warnings"].([]any)
 	notes, _ := losses["notes"].([]any)
-	if at := slices.IndexFunc(notes, migrated.IsNote); at >= 0 && !c.skipsChecks {
-		if err := c.checkUndone(ctx, data, notes[at]); err != nil {
+	if slices.ContainsFunc(notes, migrated.IsNote) && !c.skipsChecks {
+		if err := c.checkUndone(ctx, data, notes); err != nil {
 			return err
 		}
 		notes = slices.DeleteFunc(notes, migrated.IsNote)
@@ -60,17 +60,25 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 }
 
 // checkUndone refuses to repeat a migration, unless an undo has taken it back.
-func (c *change) checkUndone(ctx context.Context, losses []byte, note any) error {
+func (c *change) checkUndone(ctx context.Context, losses []byte, notes []any) error {
 	isUndone, err := migrated.IsUndone(ctx, c.options, losses)
 	if isUndone || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err != nil {
-		note = fmt.Sprintf("%v; the log could not be searched for an undo (%v)", note, err)
+	var reason string
+	for _, note := range notes {
+		if migrated.IsNote(note) {
+			reason = fmt.Sprint(note)
+			cause, _, _ := strings.Cut(reason, ";")
+			c.note(cause) // programs of release 0.8 look for it among the warnings
+		}
 	}
-	return &core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("%v; nothing has changed; "+
-		"take back the earlier push with log undo or, if the data is not migrated, add --skip-checks",
-		note)}
+	if err != nil {
+		reason += fmt.Sprintf("; the log could not be searched for an undo (%v)", err)
+	}
+	return &core.Failure{Code: scripting.Refused, Message: reason + "; nothing has changed; take " +
+		"back the earlier push with log undo or, if there was none, leave out that migration; " +
+		"--skip-checks runs it anyway"}
 }
 
 // noRisk matches the warnings that do not say that this push may harm data.

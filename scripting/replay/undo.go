@@ -142,6 +142,9 @@ type start struct {
 	before  core.Index // an export before this entry has Content
 	version int        // of the script for which Content is made
 	stale   *staleness // nil: the running script can take Content
+
+	// migrated is the version whose function rollback has replaced Content, if it has a migrate.
+	migrated int
 }
 
 // whole is the rows that a selected call has changed.

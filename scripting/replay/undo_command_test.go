@@ -27,7 +27,7 @@ func (r *undoRig) guard(rows ...journal.Row) core.Index {
 			touches = append(touches, journal.Touch{Row: row, Aspect: aspect})
 		}
 	}
-	return r.succeed(undo.EncodeGuard(touches))
+	return r.succeed(undo.EncodeGuard(touches, 0))
 }
 
 // stepOfX returns a step that sets the row x of kv to 1.

@@ -74,6 +74,8 @@ func (u *Undo) startOf(by *writer, c journal.Change) start {
 		st.stale = u.convertedBy(c.Collection)
 	case by.kind == Migration && u.script.Version > u.previous.Version:
 		st.stale = u.migratedBy(c.Collection, by.index)
+	case by.kind == Migration && u.previous.Has(script.Migrate):
+		st.migrated = u.previous.Version
 	}
 	return st
 }

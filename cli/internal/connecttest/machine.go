@@ -23,6 +23,7 @@ func runningIn(t *testing.T, src scripting.Source, language uint32) *Cluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = m.Close() })
+	m.SetLevel(core.NewestFeatureLevel())
 	m.Recorder().Tick(time.Unix(0, 0))
 	last := core.Entry{Kind: core.EntryCommand}
 	return &Cluster{script: m, machine: func(r client.Request) (client.Reply, error) {

@@ -97,7 +97,7 @@ func (p *past) mayHaveUndo(ctx context.Context) (bool, error) {
 
 // findPushes returns the pushes that were rolled back, unless a function rollback has reversed them
 // or a migrate of at least their version stands. It returns none if the data may have been migrated
-// before the log begins, or before the machine got its script.
+// otherwise: before the log begins, before the machine got its script, or by an undo.
 func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ error) {
 	r, m, err := p.open(ctx, p.first)
 	if err != nil {
@@ -107,15 +107,18 @@ func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ err
 	origin, _ := m.Running()
 	running, wasMigrated := origin, hasNote(m, losses)
 	err = r.PlayTo(p.last, func(e *core.Entry) error {
-		before, isReversed := running, callsRollback(m, e)
+		before, isMended, records := running, callsRollback(m, e), m.Tap().Records()
 		err := r.Play(e)
 		running, _ = m.Running()
+		isRecorded := m.Tap().Records() > records
 		switch last := len(all) - 1; {
 		case running.Name != before.Name:
 			origin, wasMigrated, all = running, false, nil
 		case running.Version > before.Version && slices.Contains(m.Functions(), "migrate"):
 			all = append(all, push{index: e.Index, version: running.Version})
-		case running.Version < before.Version && isReversed && last >= 0 &&
+		case running.Version == before.Version && isRecorded: // by the undo of a rollback
+			wasMigrated = true
+		case running.Version < before.Version && isMended && !isRecorded && last >= 0 &&
 			all[last].version == before.Version:
 			all = all[:last]
 		}

@@ -1,11 +1,13 @@
 package behaviour
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/tidelock-raft/tidelock/core"
 	. "github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -28,5 +30,64 @@ return { name = "x", version = %d, commands = { put = function(k) m:set(k, 5) en
 				t.Errorf("language %d: got %s", language, got)
 			}
 		}
+	}
+}
+
+// rolledBack returns a machine with two rows after the push and the rollback of a version with some
+// fields.
+func rolledBack(t *testing.T, level core.FeatureLevel, language uint32, fields string) *warned {
+	t.Helper()
+	const text = `local m, other = state.map("m"), state.map("other")
+local function scale(by) for _, k in ipairs({ "a", "b" }) do m:set(k, m:get(k) * by) end end
+return { name = "x", version = %d, commands = { put = function(k) m:set(k, 5) end }, %s }`
+	w := newWarned(t, language, fmt.Sprintf(text, 1, ""))
+	w.SetLevel(level)
+	w.apply(EncodeCall("put", "a"))
+	w.apply(EncodeCall("put", "b"))
+	second := Source{Name: "x.lua", Text: fmt.Appendf(nil, text, 2, fields)}
+	pushed := w.apply(EncodePushIn(second, scriptOf(w).Hash, language))
+	if r := w.apply(EncodeRollback(scriptOf(w).Hash)); pushed.Failure != nil || r.Failure != nil {
+		t.Fatalf("language %d: got %v and %v", language, pushed.Failure, r.Failure)
+	}
+	return w
+}
+
+func TestRollbackRecordsEveryMigrationThatItLeavesFromLevel9(t *testing.T) {
+	const scales = "migrate = function() scale(4) end, "
+	for fields, want := range map[string]bool{
+		scales: true,
+		scales + "rollback = function() scale(1) end":                true,
+		scales + "rollback = function() m:set('a', 5) end":           true,
+		scales + "rollback = function() scale(0.25) end":             false,
+		"migrate = function(from) if from < 1 then scale(4) end end": false,
+		"rollback = function() end":                                  false,
+	} {
+		for language := uint32(OldestLanguage); language <= NewestLanguage; language++ {
+			hasFunction := strings.Contains(fields, "rollback")
+			if hasFunction && language < 7 { // these have no function rollback
+				continue
+			}
+			for level, want := range map[core.FeatureLevel]bool{
+				core.FeatureLevel8: want && !hasFunction && language >= 12, core.FeatureLevel9: want,
+			} {
+				names := spaceOf(rolledBack(t, level, language, fields)).Live().Names()
+				if slices.Contains(names, migratedName) != want {
+					t.Errorf("level %d, language %d, %s: got the collections %q", level, language, fields, names)
+				}
+			}
+		}
+	}
+}
+
+func TestRunOfMigrateInARollbackLeavesNoTrace(t *testing.T) {
+	const fields = `rollback = function() scale(0.25) other:delete("n") emit("back", {}) end,
+migrate = function()
+  scale(4) other:set("n", math.random(9)) other:delete("none")
+  emit("forth", {}) timer.at(1e9, "put", "c")
+end`
+	got := snapshotOf(t, rolledBack(t, core.FeatureLevel9, 12, fields).Machine)
+	want := snapshotOf(t, rolledBack(t, core.FeatureLevel8, 12, fields).Machine)
+	if !bytes.Equal(got, want) {
+		t.Errorf("got the snapshot %q, want %q", got, want)
 	}
 }

@@ -92,4 +92,8 @@ func (st *State) RecordMigrated(version int) {
 	space.Set(at, state.IntegerKey(nil, int64(version)), value.AppendNumber(nil, float64(version)))
 	space.Commit()
 	st.Live = space.Live()
+	st.records++
 }
+
+// Records returns the number of versions that RecordMigrated has added or renewed in this process.
+func (st *State) Records() int { return st.records }

@@ -55,8 +55,9 @@ type Row struct{ collection, key string }
 
 // Overwritten examines the migrate that ChangeCopy has run, before the commit. lost describes a
 // field that it has changed or removed, or rows that it has deleted; it is empty if there are none.
-// scalars are the changed rows that were no tables.
-func (t *Trial) Overwritten(space *state.Space) (lost string, scalars []Row) {
+// If it has changed a scalar, disturbed has the scalars that it has written, with other values:
+// none for a changed row, and the next higher one for a number that it has left as it was.
+func (t *Trial) Overwritten(space *state.Space) (lost string, disturbed map[Row][]byte) {
 	for _, w := range MigrationWrites(t.s, space) {
 		if w.Deleted > 0 {
 			return "deletes rows of " + describeCollection(w.Collection), nil
@@ -68,28 +69,45 @@ func (t *Trial) Overwritten(space *state.Space) (lost string, scalars []Row) {
 			}
 		}
 	}
-	for _, w := range changesSince(space, t.s.MigrationMark) {
-		if w.Before == "" || t.s.Number(w.Collection) < 0 {
-			continue
-		}
-		r := value.NewReader(script.Raw(w.Before))
-		if head, _ := r.Next(); head.Kind != value.Map && head.Kind != value.Array {
-			scalars = append(scalars, Row{w.Collection, strings.Clone(w.Key)})
+	disturbed, hasChanged := map[Row][]byte{}, false
+	for _, w := range writesSince(space, t.s.MigrationMark) {
+		r := Row{w.Collection, strings.Clone(w.Key)}
+		switch was := headOf(w.Before); {
+		case t.s.Number(w.Collection) < 0 || !IsScalar(w.Before):
+		case w.now != w.Before:
+			disturbed[r], hasChanged = nil, true
+		case was.Kind == value.Number:
+			disturbed[r] = value.AppendNumber(nil, was.Number+1)
 		}
 	}
-	return "", scalars
+	if !hasChanged {
+		return "", nil
+	}
+	return "", disturbed
 }
 
-// MigrateAgain deletes some rows of a copy that ChangeCopy has changed, and runs migrate once more,
+// IsScalar reports whether a stored value is there, and is no table.
+func IsScalar(stored string) bool {
+	kind := headOf(stored).Kind
+	return stored != "" && kind != value.Map && kind != value.Array
+}
+
+func headOf(stored string) value.Token {
+	r := value.NewReader(script.Raw(stored))
+	head, _ := r.Next() // what is stored has been checked
+	return head
+}
+
+// MigrateAgain sets some rows of a copy that ChangeCopy has changed, and runs migrate once more,
 // with the same time and randomness. It names something that is not as it was before the call, or
 // returns an empty string.
 func (t *Trial) MigrateAgain(
-	e *core.Entry, space *state.Space, fx *effects.Store, without []Row,
+	e *core.Entry, space *state.Space, fx *effects.Store, disturbed map[Row][]byte,
 ) (changed string, f *core.Failure) {
 	t.s.ContinueDraws(t.old) // which has drawn nothing
 	mark, timers := space.Mark(), fx.TimerBytes()
-	for _, r := range without {
-		space.Set(t.s.Number(r.collection), script.Raw(r.key), nil)
+	for r, val := range disturbed {
+		space.Set(t.s.Number(r.collection), script.Raw(r.key), val)
 	}
 	if f := callWithVersion(t.s, e, space, fx, script.Migrate, t.old.Version).Failure; f != nil {
 		return "", f
@@ -105,19 +123,28 @@ func (t *Trial) MigrateAgain(
 	return "", nil
 }
 
-// changesSince returns the first write to each row whose value is not the one that it had at mark.
-func changesSince(space *state.Space, mark int) (changes []state.Write) {
+// written is the first write to a row since a mark.
+type written struct {
+	state.Write
+	now string // the present value of the row
+}
+
+func writesSince(space *state.Space, mark int) (all []written) {
 	names, isSeen := space.Names(), map[Row]bool{}
 	space.Writes(mark, func(w state.Write) {
 		if r := (Row{w.Collection, w.Key}); !isSeen[r] {
 			isSeen[r] = true
 			now, _ := space.Live().Get(slices.Index(names, w.Collection), script.Raw(w.Key))
-			if now != w.Before {
-				changes = append(changes, w)
-			}
+			all = append(all, written{w, now})
 		}
 	})
-	return changes
+	return all
+}
+
+// changesSince is writesSince without the rows that have the value that they had at mark.
+func changesSince(space *state.Space, mark int) []written {
+	isSame := func(w written) bool { return w.now == w.Before }
+	return slices.DeleteFunc(writesSince(space, mark), isSame)
 }
 
 // describeCollection names a collection of a space in the terms of a script.

@@ -19,37 +19,6 @@ func CallsRollback(s, earlier *script.Script) bool {
 	return s.Has(script.Rollback) && s.Version != earlier.Version
 }
 
-// A rollback that calls no function rollback leaves the data migrated, and the next migrate cannot
-// tell that from its argument. So the rollback records the version, and later pushes check it.
-// It does not matter whether migrate has run: a machine that was created with a version also has
-// rows of its form.
-
-// migratedLanguage is the first version of the language whose rollbacks are recorded.
-const migratedLanguage = 12
-
-// StaysMigrated reports whether a rollback without a function, from running to an earlier version,
-// is to be recorded: a migrate from that version has work to do on the present rows.
-func StaysMigrated(running *installed.Script, v *state.View, to int) (bool, error) {
-	if running.Language < migratedLanguage || running.Version == to {
-		return false, nil
-	}
-	s, err := running.NewUnrecorded()
-	if err != nil || !s.Has(script.Migrate) {
-		return false, err
-	}
-	return hasEffect(s, v, to), nil
-}
-
-// hasEffect reports whether migrate has anything to do. It calls the function as a query, which
-// ends before its first effect.
-func hasEffect(s *script.Script, v *state.View, version int) bool {
-	s.Entry, s.Space, s.View, s.Poll = nil, nil, v, script.Poll{}
-	s.Reset()
-	from := value.NewReader(value.AppendNumber(nil, float64(version)))
-	r := s.Invoke(script.Migrate, "migrate", &script.Call{R: from, Arguments: 1})
-	return r.Failure != nil || s.Poll.NeedsEntry
-}
-
 // RollbackCall calls the function rollback of s, with the version to return to.
 type RollbackCall func(e *core.Entry, s *script.Script, to int) core.Result
 

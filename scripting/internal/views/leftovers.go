@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
@@ -18,25 +19,23 @@ import (
 
 // This file describes what a rollback has left in the data, and a push would take up again.
 
-// repeatedMigration returns a note if a rollback has left a migration in the data, unless the
-// migrate of next passes harmOf. Clients refuse the push by the words of the note up to the
+// repeatedMigration returns a note for each migration that a rollback has left in the data, unless
+// the migrate of next passes harmOf. Clients refuse the push by the words of a note up to the
 // semicolon, so these must never change. next is of no use afterwards.
-func (v *View) repeatedMigration(next *script.Script) []string {
-	at, left := slices.Index(v.v.Names(), stored.MigratedName), 0
+func (v *View) repeatedMigration(next *script.Script) (notes []string) {
+	at := slices.Index(v.v.Names(), stored.MigratedName)
 	if at < 0 || !takeover.Migrates(next, v.s) {
 		return nil
 	}
-	script.Walk(v.v, at, func(p state.Pair) { left = max(left, script.VersionIn(p.Val)) })
-	if left == 0 || v.installed.KeepsMigrateSince(v.s, left) {
-		return nil
-	}
-	outcome := v.tryMigrate(next)
-	if outcome == "" {
-		return nil
-	}
-	return []string{fmt.Sprintf("version %d was rolled back, and the data has stayed migrated; "+
-		"migrate of version %d would run on it with from = %d, and %s", left, next.Version,
-		v.s.Version, outcome)}
+	outcome := sync.OnceValue(func() string { return v.tryMigrate(next) })
+	script.Walk(v.v, at, func(p state.Pair) {
+		if left := script.VersionIn(p.Val); !v.installed.KeepsMigrateSince(v.s, left) && outcome() != "" {
+			notes = append(notes, fmt.Sprintf("version %d was rolled back, and the data has stayed "+
+				"migrated; migrate of version %d would run on it with from = %d, and %s", left,
+				next.Version, v.s.Version, outcome()))
+		}
+	})
+	return notes
 }
 
 // untried begins the outcome of a trial that has no result.
@@ -64,12 +63,13 @@ func (v *View) tryMigrate(next *script.Script) (outcome string) {
 //
 //  1. The second run changes nothing.
 //  2. The first run deletes no row, and changes or removes no field.
-//  3. A third run restores the scalars that the first has changed, after they have been deleted.
+//  3. If the first run changes a scalar, a third run restores all scalars that the first has
+//     written, after they have been disturbed. So the results do not depend on what they replace.
 func harmOf(t *takeover.Trial, e *core.Entry, space *state.Space, fx *effects.Store) string {
 	if _, f := t.ChangeCopy(e, space, fx); f != nil {
 		return untried + f.Message
 	}
-	lost, scalars := t.Overwritten(space)
+	lost, disturbed := t.Overwritten(space)
 	space.Commit()
 	fx.Commit()
 	switch changed, f := t.MigrateAgain(e, space, fx, nil); {
@@ -77,10 +77,10 @@ func harmOf(t *takeover.Trial, e *core.Entry, space *state.Space, fx *effects.St
 		return "fails if it runs twice: " + f.Message
 	case changed != "":
 		return "each run changes " + changed + " again"
-	case len(scalars) == 0:
+	case len(disturbed) == 0:
 		return lost
 	}
-	if changed, f := t.MigrateAgain(e, space, fx, scalars); f != nil || changed != "" {
+	if changed, f := t.MigrateAgain(e, space, fx, disturbed); f != nil || changed != "" {
 		return "overwrites values that it does not recompute from other rows"
 	}
 	return ""

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
@@ -50,7 +51,8 @@ func (v *View) Losses(a *requests.Arguments) core.Result {
 	}
 	answer := map[string]any{"warnings": warnings}
 	for _, w := range slices.Concat(v.notesOn(lint.Subject{Script: next, Text: target.Text}, src),
-		v.endedExports(target.Language), v.leftFields(next), v.repeatedMigration(next)) {
+		v.endedExports(target.Language), v.leftFields(next), v.erasedValues(next),
+		v.repeatedMigration(next)) {
 		notes, _ := answer["notes"].([]any)
 		answer["notes"] = append(notes, w)
 	}
@@ -179,6 +181,31 @@ func (v *View) lostExpiries(next *script.Script) (warnings []string) {
 		}
 	}
 	return warnings
+}
+
+// erasedValues describes the maps in which convert gives different rows that are no tables all the
+// same value. Such rows have no field that the counts of a plan could show as removed.
+func (v *View) erasedValues(next *script.Script) (notes []string) {
+	for number, c := range next.Collections {
+		at := slices.Index(v.v.Names(), c.Name)
+		if !c.Converts || at < 0 || next.Version <= v.s.Version {
+			continue
+		}
+		before, after := map[string]bool{}, map[string]bool{}
+		for _, p := range v.v.Page(nil, at, "", "", maxProbedRows) {
+			if !takeover.IsScalar(p.Val) || len(after) > 1 {
+				continue
+			}
+			if converted, f := next.Convert(number, p); f == nil {
+				before[p.Val], after[strings.Clone(converted)] = true, true
+			}
+		}
+		if len(before) > 1 && len(after) == 1 {
+			notes = append(notes, fmt.Sprintf("convert.%s of version %d turns %d different values into "+
+				"the same one, so they are lost", c.Name, next.Version, len(before)))
+		}
+	}
+	return notes
 }
 
 // unfinishedConversions describes the conversions that a push of the next script takes over or

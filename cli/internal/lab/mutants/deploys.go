@@ -48,8 +48,20 @@ var deploys = []Mutant{
 		Name: "push: a second run of migrate counts as harmless",
 		File: "scripting/internal/takeover/migrate.go", Package: "cli/script",
 		Test: "TestDeploysAgainstAModel",
-		Old:  "if now != w.Before {",
-		New:  "if now != w.Before && false {",
+		Old:  "return w.now == w.Before }",
+		New:  "return true }",
+	}, {
+		Name: "rollback: any function rollback counts as reversing migrate",
+		File: "scripting/internal/takeover/migrated.go", Package: "cli/script",
+		Test: "TestPushRefusesToRepeatAMigrationThatARollbackHasLeft",
+		Old:  "return changesUnmended(e, s, st, to), nil",
+		New:  "return false, nil",
+	}, {
+		Name: "rollback: the events of its run of migrate stay",
+		File: "scripting/internal/takeover/migrated.go", Package: "scripting/internal/behaviour",
+		Test: "TestRunOfMigrateInARollbackLeavesNoTrace",
+		Old:  "defer st.Effects.Rollback(st.Effects.Mark())",
+		New:  "",
 	}, {
 		Name: "push: the second run of migrate draws other values",
 		File: "scripting/internal/takeover/migrate.go", Package: "cli/script",
