@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
@@ -42,7 +43,7 @@ func (p *pushing) gate(ctx context.Context, o connect.Options) error {
 		quote.Fprintf(o.Err, "--strict would refuse this push: %s\n", fleet.Some(risks))
 		fmt.Fprintf(o.Err, "it begins in %v; press Ctrl-C to stop, or add --yes not to wait\n", gateWait)
 		if err := fleet.Pause(ctx, gateWait); err != nil {
-			return fmt.Errorf("the push was stopped before it began: %w", err)
+			return exit.Mark(errors.New("the push was stopped before it began; nothing has changed"), err)
 		}
 	}
 	return nil
