@@ -105,15 +105,15 @@ func (m *Machine) rollback(e *core.Entry, a *requests.Arguments) (core.Result, e
 	if err != nil {
 		return core.Result{}, err
 	}
-	isMended := takeover.CallsRollback(m.state.Writer, s) && !skips
-	if isMended {
+	callsFunction := takeover.CallsRollback(m.state.Writer, s) && !skips
+	if callsFunction {
 		if r := m.callRollback(e, m.state.Writer, s.Version); r.Failure != nil {
 			m.state.Space.Rollback(0)
 			m.state.Effects.Rollback(0)
 			return r, m.reloadBroken(e.Index)
 		}
 	}
-	isLeft, err := takeover.StaysMigrated(e, m.level, running, &m.state, s.Version, isMended)
+	isLeft, err := takeover.StaysMigrated(e, m.level, running, &m.state, s.Version, callsFunction)
 	if err != nil {
 		return core.Result{}, err
 	}

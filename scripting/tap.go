@@ -43,7 +43,7 @@ func (t tapped) Language() uint32 {
 
 func (t tapped) Level() core.FeatureLevel { return t.m.level }
 
-func (t tapped) Records() int { return t.m.state.Records() }
+func (t tapped) RecordCount() int { return t.m.state.RecordCount() }
 
 func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure) {
 	space, f := t.migrate(s, e)

@@ -71,9 +71,9 @@ func TestPushRefusesToRepeatAMigrationThatARollbackHasLeft(t *testing.T) {
 	}
 }
 
-func TestPushRefusesAMigrationThatHarmsOnceAndThenSettles(t *testing.T) {
+func TestPushWarnsOfAMigrationThatMayHarmOnceAndThenSettles(t *testing.T) {
 	each := func(body string) string { return "for k, r in rows:pairs() do " + body + " end" }
-	for name, c := range map[string]struct{ row, body, refusal string }{
+	for name, c := range map[string]struct{ row, body, warning string }{
 		"changed field": {`{"euros":5}`, each("rows:set(k, { cents = (r.euros or 0) * 100 })"),
 			"overwrites cents in 'rows'"},
 		"removed field": {`{"phone":"1"}`, each("rows:set(k, { mobile = r.phone })"),
@@ -83,6 +83,11 @@ func TestPushRefusesAMigrationThatHarmsOnceAndThenSettles(t *testing.T) {
 			"deletes rows of 'rows'"},
 		"emptied source": {`5`, `sum:set(0) ` + each("sum:set(sum:get() + r * 100) rows:set(k, 0)"),
 			"does not recompute"},
+		"deleted source": {`5`, `sum:set((rows:get("a") or 0) * 100) rows:delete("a")`,
+			"does not recompute"},
+		"emptied text": {`"ann"`, `sum:set(#rows:get("a")) rows:set("a", "")`, "does not recompute"},
+		"sum and marks": {`5`, `sum:set(0) rows:delete("old") rows:set("mark", "v2") ` +
+			each(`sum:set(sum:get() + (tonumber(r) or 0))`), ""},
 		"added field":  {`{"n":1}`, each("r.tag = r.tag or 1 rows:set(k, r)"), ""},
 		"outdated sum": {`5`, `sum:set(0) ` + each("sum:set(sum:get() + r)"), ""},
 	} {
@@ -94,12 +99,44 @@ func TestPushRefusesAMigrationThatHarmsOnceAndThenSettles(t *testing.T) {
 			f.must(f.calls("t-1", "put", "a", c.row))
 			f.must(f.on("t-1", "push", script(t, second)))
 			f.must(f.on("t-1", "rollback"))
-			if c.refusal == "" { // so that migrate has work
+			if c.warning == "" { // so that migrate has work
 				f.must(f.calls("t-1", "put", "b", c.row))
 			}
-			f.wantRepetition("t-1", second, c.refusal)
+			f.wantDoubt(second, c.warning)
 		})
 	}
+}
+
+func TestMigrationThatSkipsMigratedRowsIsRepeated(t *testing.T) {
+	f, second := newTenants(t, 0), typedApp(2, "any", `migrate = function()
+		for k, r in rows:pairs() do
+			if not r.in_cents then rows:set(k, { n = r.n * 100, in_cents = true }) end
+		end end,`)
+	f.Add(t, "t-1", "", typedApp(1, "any", ""), directory.Ready)
+	f.must(f.calls("t-1", "put", "a", `{"n":5}`))
+	f.must(f.on("t-1", "push", script(t, second)))
+	f.must(f.calls("t-1", "put", "b", `{"n":7}`))
+	f.must(f.on("t-1", "rollback"))
+	f.wantDoubt(second, "overwrites n in 'rows'")
+}
+
+// wantDoubt installs a source on t-1. If there are words, the push must warn with them, and
+// --strict must refuse it first.
+func (f tenants) wantDoubt(source, words string) {
+	f.t.Helper()
+	file, warnings, want := script(f.t, source), 0, exit.OK
+	if words != "" {
+		warnings, want = 1, exit.Refused
+	}
+	got := f.on("t-1", "push", file, "--strict")
+	if got.Code != want || !strings.Contains(got.Err, words) {
+		f.t.Fatalf("with --strict: got %+v, want the exit code %d and %q", got, want, words)
+	}
+	if want != exit.OK {
+		got = f.on("t-1", "push", file)
+		f.must(got)
+	}
+	wantText(f.t, got.Err, stayedMigrated, warnings)
 }
 
 func TestMigrationStaysLeftUntilAKeptScriptHasAMigrate(t *testing.T) {
@@ -174,7 +211,7 @@ func TestMarkOfAMigrationDoesNotHideItsRepetition(t *testing.T) {
 			f.Add(t, "t-1", "t-0", second, directory.Ready)
 			f.must(f.calls("t-1", "put", "a", row))
 			f.must(f.rollback(t.Context(), "--to=1"))
-			f.wantRepetition("t-1", second, "overwrites")
+			f.wantDoubt(second, "overwrites")
 		}
 	}
 }

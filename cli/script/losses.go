@@ -37,12 +37,9 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 		return nil // the entry is refused too, or the node is of a release up to 0.3
 	}
 	warnings, _ := losses["warnings"].([]any)
-	notes, _ := losses["notes"].([]any)
-	if slices.ContainsFunc(notes, migrated.IsNote) && !c.skipsChecks {
-		if err := c.checkUndone(ctx, data, notes); err != nil {
-			return err
-		}
-		notes = slices.DeleteFunc(notes, migrated.IsNote)
+	notes, refusal := c.checkRepetition(ctx, data, losses)
+	if refusal != nil {
+		return refusal
 	}
 	for i, w := range slices.Concat(warnings, notes) {
 		switch text := withMachine(fmt.Sprint(w), c.options); {
@@ -59,11 +56,18 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 	return err
 }
 
-// checkUndone refuses to repeat a migration, unless an undo has taken it back.
-func (c *change) checkUndone(ctx context.Context, losses []byte, notes []any) error {
-	isUndone, err := migrated.IsUndone(ctx, c.options, losses)
-	if isUndone || ctx.Err() != nil {
-		return ctx.Err()
+// checkRepetition returns the notes of an answer to the query losses, without those about a
+// migration that undos have taken back. It refuses to repeat a migrate that is not repeatable.
+func (c *change) checkRepetition(ctx context.Context, query []byte, losses answer) ([]any, error) {
+	notes, _ := losses["notes"].([]any)
+	if !slices.ContainsFunc(notes, migrated.IsNote) || c.skipsChecks {
+		return notes, nil
+	}
+	isUndone, err := migrated.IsUndone(ctx, c.options, query)
+	if isUndone {
+		return slices.DeleteFunc(notes, migrated.IsNote), nil
+	} else if losses["repeatable"] == true || ctx.Err() != nil {
+		return notes, ctx.Err()
 	}
 	var reason string
 	for _, note := range notes {
@@ -76,9 +80,9 @@ func (c *change) checkUndone(ctx context.Context, losses []byte, notes []any) er
 	if err != nil {
 		reason += fmt.Sprintf("; the log could not be searched for an undo (%v)", err)
 	}
-	return &core.Failure{Code: scripting.Refused, Message: reason + "; nothing has changed; take " +
-		"back the earlier push with log undo or, if there was none, leave out that migration; " +
-		"--skip-checks runs it anyway"}
+	return nil, &core.Failure{Code: scripting.Refused, Message: reason + "; nothing has changed; " +
+		"push a version whose migrate leaves the migrated rows alone or, if no row is migrated, add " +
+		"--skip-checks"}
 }
 
 // noRisk matches the warnings that do not say that this push may harm data.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -106,6 +107,7 @@ type Undo struct {
 	omitted []Omission           // of rows that are no targets
 	isCut   bool                 // the last step in the log is that of another undo
 
+	first     migration // of the entry Selection.From
 	invariant invariant
 	lastStale *staleness // see untilRollback
 
@@ -115,6 +117,13 @@ type Undo struct {
 	pieces   pieces
 
 	entryRows, stepRows int // the most rows of an atomic undo, and of a step of another
+}
+
+// migration is what the migrate of a push has done.
+type migration struct {
+	began       effects.Position      // before its entry
+	collections map[string]*staleness // that it has used
+	hasEffects  bool                  // it has set a timer, or made a request
 }
 
 // target is a row that a selected write has changed.
@@ -169,6 +178,9 @@ func NewUndo(m *scripting.Machine, s Selection) *Undo {
 // Next prepares for an entry.
 func (u *Undo) Next(e *core.Entry) {
 	u.followScript()
+	if e.Index == u.selection.From {
+		u.first.began = u.real().effects.Position()
+	}
 	u.entry = core.Entry{Position: e.Position, Time: max(e.Time, u.entry.Time)}
 }
 

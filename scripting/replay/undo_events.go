@@ -90,6 +90,10 @@ func (u undoing) Commit(cause string) {
 	case Migration:
 		_, _, user := u.executing()
 		u.pusher, by.caller, by.kind = strings.Clone(user), caller{cause, user}, Migration
+		if real := u.real(); by.index == u.selection.From {
+			u.first.hasEffects = u.first.hasEffects || real.effects.HasSetTimer(u.first.began) ||
+				requestsSince(real.space, 0) != nil
+		}
 	case Expiry:
 		by.kind = Expiry
 		u.noteExpired()

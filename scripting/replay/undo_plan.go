@@ -177,13 +177,14 @@ func (u *Undo) Progress() Plan {
 	return p
 }
 
-// HasReversedMigration reports whether the selected entries have migrated rows, and undos in the
-// played entries have taken back all of that. No undo takes back a timer or a request.
+// HasReversedMigration reports whether the selection begins with a push that has run migrate, and
+// undos in the played entries have taken back all selected writes to the collections that migrate
+// has used. No undo takes back a timer or a request of migrate.
 func (u *Undo) HasReversedMigration() bool {
 	u.followScript()
 	hasRows := false
 	for _, t := range u.ordered {
-		if t.by.kind != Migration {
+		if u.first.collections[t.Collection] == nil || t.by.kind == Conversion && t.byCall == nil {
 			continue
 		}
 		hasRows = true
@@ -191,7 +192,7 @@ func (u *Undo) HasReversedMigration() bool {
 			return false
 		}
 	}
-	return hasRows && u.report.Timers+u.report.Requests == 0
+	return hasRows && !u.first.hasEffects
 }
 
 // HasRestored reports whether the undo has written a state.value.

@@ -199,6 +199,9 @@ func (u *Undo) changeScript() {
 		u.report.Pushes = append(u.report.Pushes, index)
 	}
 	migrated := u.migrated()
+	if index == u.selection.From {
+		u.first.collections = migrated
+	}
 	for _, t := range u.ordered {
 		for st := range t.starts {
 			if st.stale != nil && st.stale.version > version {

@@ -137,26 +137,43 @@ func TestUndoPlanCountsTheTimersAndAnswersSince(t *testing.T) {
 }
 
 func TestOnlyAWholeUndoReversesAMigration(t *testing.T) {
-	const scales = "migrate = function() for k, n in rows:pairs() do rows:set(k, n * 100) end end,"
-	for _, isWrittenSince := range []bool{false, true} {
+	const scales = "for k, n in rows:pairs() do rows:set(k, n * 100) end "
+	for name, c := range map[string]struct {
+		also, underNew, underOld string // code of migrate, and keys that are put under each version
+		undoesCalls, want        bool
+	}{
+		"no other write":           {want: true},
+		"new row after it":         {underOld: "c", want: true},
+		"row changed after it":     {underOld: "b"},
+		"new row in migrated form": {underNew: "c"},
+		"that row is undone too":   {underNew: "c", undoesCalls: true, want: true},
+		"migrate has set a timer":  {also: `timer.at(1e15, "put", "d", 1)`},
+	} {
 		r := newUndoRig(t, undoShop(1, "", ""), scripting.NewestLanguage)
 		r.call("put", "a", 1)
 		r.call("put", "b", 2)
-		push := undoOf(r.push(undoShop(2, "", scales)))
+		push := undoOf(r.push(undoShop(2, "", "migrate = function() "+scales+c.also+" end,")))
+		if c.underNew != "" {
+			r.call("put", c.underNew, 300)
+		}
+		all := Selection{From: push.From, To: r.last()}
 		r.rollBack()
-		if isWrittenSince {
-			r.call("put", "b", 201)
+		if c.underOld != "" {
+			r.call("put", c.underOld, 201)
 		}
 		isReversed := func() bool {
-			run := r.begin(push)
+			run := r.begin(all)
 			_, err := run.plan()
 			r.check(err)
 			return run.HasReversedMigration()
 		}
 		before := isReversed()
 		r.mustUndo(push, true)
-		if after := isReversed(); before || after == isWrittenSince {
-			t.Errorf("with a later write %t: got %t, and after the undo %t", isWrittenSince, before, after)
+		if c.undoesCalls {
+			r.mustUndo(undoOf(all.To), false)
+		}
+		if after := isReversed(); before || after != c.want {
+			t.Errorf("%s: got %t, and after the undo %t", name, before, after)
 		}
 	}
 }

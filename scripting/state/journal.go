@@ -10,10 +10,15 @@ type Write struct {
 
 // Writes calls f for each write since a mark, in order, without those rolled back. Unlike Written,
 // it reports a key as often as it was written, and the rows and stamps of every cut.
-func (s *Space) Writes(mark int, f func(Write)) {
+func (s *Space) Writes(mark int, f func(Write)) { s.writes(mark, true, f) }
+
+// WritesWithoutCuts is Writes without the rows of cuts, whose number no limit of a call bounds.
+func (s *Space) WritesWithoutCuts(mark int, f func(Write)) { s.writes(mark, false, f) }
+
+func (s *Space) writes(mark int, withCuts bool, f func(Write)) {
 	for i := mark; i < s.journal.len(); i++ {
 		switch ch := s.journal.at(i); {
-		case ch.in.by != "":
+		case ch.in.by != "" || ch.cuts && !withCuts:
 		case ch.cuts:
 			s.cutWrites(s.cuts[ch.was].shares, f)
 		case ch.in.host != nil:

@@ -58,7 +58,7 @@ type past struct {
 type push struct {
 	index   core.Index
 	version int
-	isLeft  bool // its version was rolled back
+	end     core.Index // the last entry before its version was rolled back; zero: it stands
 }
 
 func newPast(spans []moment.Span, o moment.Options) *past {
@@ -78,7 +78,7 @@ func (p *past) isUndone(ctx context.Context, losses []byte) (bool, error) {
 	}
 	pushes, err := p.findPushes(ctx, losses)
 	for _, one := range pushes {
-		if ok, err := p.hasUndone(ctx, one.index); !ok {
+		if ok, err := p.hasUndone(ctx, one); !ok {
 			return false, err
 		}
 	}
@@ -107,10 +107,10 @@ func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ err
 	origin, _ := m.Running()
 	running, wasMigrated := origin, hasNote(m, losses)
 	err = r.PlayTo(p.last, func(e *core.Entry) error {
-		before, isMended, records := running, callsRollback(m, e), m.Tap().Records()
+		before, isMended, records := running, callsRollback(m, e), m.Tap().RecordCount()
 		err := r.Play(e)
 		running, _ = m.Running()
-		isRecorded := m.Tap().Records() > records
+		isRecorded := m.Tap().RecordCount() > records
 		switch last := len(all) - 1; {
 		case running.Name != before.Name:
 			origin, wasMigrated, all = running, false, nil
@@ -123,7 +123,9 @@ func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ err
 			all = all[:last]
 		}
 		for i := range all {
-			all[i].isLeft = all[i].isLeft || all[i].version > running.Version
+			if all[i].end == 0 && all[i].version > running.Version {
+				all[i].end = e.Index - 1
+			}
 		}
 		return err
 	})
@@ -132,7 +134,7 @@ func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ err
 	}
 	standing := 0
 	for _, one := range all {
-		if !one.isLeft {
+		if one.end == 0 {
 			standing = max(standing, one.version)
 		}
 	}
@@ -152,14 +154,15 @@ func hasNote(m *scripting.Machine, losses []byte) bool {
 	return result.Failure != nil || bytes.Contains(result.Value, []byte(phrase))
 }
 
-// hasUndone reports whether undos have taken back the migration of the push in an entry.
-func (p *past) hasUndone(ctx context.Context, index core.Index) (bool, error) {
-	r, m, err := p.open(ctx, index)
+// hasUndone reports whether undos have taken back the migration of a push, and the rows that its
+// version has written in the migrated form.
+func (p *past) hasUndone(ctx context.Context, of push) (bool, error) {
+	r, m, err := p.open(ctx, of.index)
 	if err != nil {
 		return false, err
 	}
 	defer r.Close() // nothing of it lasts
-	undo := replay.NewUndo(m, replay.Selection{From: index, To: index})
+	undo := replay.NewUndo(m, replay.Selection{From: of.index, To: of.end})
 	err = r.PlayTo(p.last, func(e *core.Entry) error {
 		undo.Next(e)
 		return r.Play(e)

@@ -3,6 +3,7 @@ package behaviour
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -39,6 +40,10 @@ func rolledBack(t *testing.T, level core.FeatureLevel, language uint32, fields s
 	t.Helper()
 	const text = `local m, other = state.map("m"), state.map("other")
 local function scale(by) for _, k in ipairs({ "a", "b" }) do m:set(k, m:get(k) * by) end end
+local function resize(x, y)
+  local r = other:get("box") or { width = 1, heights = { 1, 0 } }
+  other:set("box", { width = r.width * x, heights = { r.heights[1] * y, 0 } })
+end
 return { name = "x", version = %d, commands = { put = function(k) m:set(k, 5) end }, %s }`
 	w := newWarned(t, language, fmt.Sprintf(text, 1, ""))
 	w.SetLevel(level)
@@ -53,15 +58,29 @@ return { name = "x", version = %d, commands = { put = function(k) m:set(k, 5) en
 }
 
 func TestRollbackRecordsEveryMigrationThatItLeavesFromLevel9(t *testing.T) {
-	const scales = "migrate = function() scale(4) end, "
-	for fields, want := range map[string]bool{
-		scales: true,
-		scales + "rollback = function() scale(1) end":                true,
-		scales + "rollback = function() m:set('a', 5) end":           true,
-		scales + "rollback = function() scale(0.25) end":             false,
-		"migrate = function(from) if from < 1 then scale(4) end end": false,
-		"rollback = function() end":                                  false,
+	const none = "none"
+	for _, c := range []struct {
+		migrate, rollback string
+		want              bool
+	}{
+		{"scale(4)", none, true},
+		{"pcall(scale, 4)", none, true},
+		{"if from < 1 then scale(4) end", none, false},
+		{"scale(4)", "scale(0.25)", false},
+		{"scale(4)", "scale(1)", true},
+		{"scale(4)", "m:set('a', 5)", true},
+		{"m:set('a', { n = m:get('a') * 4 })", "", true},
+		{"m:set('a', m:get('a') == 5)", "", true},
+		{"scale(4) other:set('runs', (other:get('runs') or 0) + 1)", "scale(0.25)", true},
+		{"scale(4) other:set('stamp', { at = ctx.index() })", "scale(0.25)", false},
+		{"scale(4) other:set('stamp', math.random(1e9))", "scale(0.25)", false},
+		{"resize(4, 2)", "resize(0.25, 0.5)", false},
+		{"resize(4, 2)", "resize(0.25, 1)", true},
 	} {
+		fields, want := "migrate = function(from) "+c.migrate+" end, ", c.want
+		if c.rollback != none {
+			fields += "rollback = function() " + c.rollback + " end"
+		}
 		for language := uint32(OldestLanguage); language <= NewestLanguage; language++ {
 			hasFunction := strings.Contains(fields, "rollback")
 			if hasFunction && language < 7 { // these have no function rollback
@@ -89,5 +108,25 @@ end`
 	want := snapshotOf(t, rolledBack(t, core.FeatureLevel8, 12, fields).Machine)
 	if !bytes.Equal(got, want) {
 		t.Errorf("got the snapshot %q, want %q", got, want)
+	}
+}
+
+func TestRollbackDoesNotListTheRowsOfAMapThatItEmpties(t *testing.T) {
+	const rows, text = 50_000, `local m = state.map("m")
+return { name = "x", version = %d, migrate = function() end, rollback = function() m:remove({}) end,
+  commands = { fill = function(n) for i = n, n + 9999 do m:set(i, 5) end end } }`
+	w := newWarned(t, 12, fmt.Sprintf(text, 1))
+	w.SetLevel(core.LevelLeftMigrations)
+	w.apply(EncodePushIn(Source{Name: "x.lua", Text: fmt.Appendf(nil, text, 2)}, scriptOf(w).Hash, 12))
+	for n := 0; n < rows; n += 10_000 {
+		w.apply(EncodeCall("fill", n))
+	}
+	filled := spaceOf(w).Live().Len(0)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	r := w.apply(EncodeRollback(scriptOf(w).Hash))
+	runtime.ReadMemStats(&after)
+	if n := after.Mallocs - before.Mallocs; filled != rows || r.Failure != nil || n > rows/2 {
+		t.Errorf("got %v and %d allocations for %d rows, want far fewer", r.Failure, n, filled)
 	}
 }

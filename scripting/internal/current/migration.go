@@ -95,5 +95,5 @@ func (st *State) RecordMigrated(version int) {
 	st.records++
 }
 
-// Records returns the number of versions that RecordMigrated has added or renewed in this process.
-func (st *State) Records() int { return st.records }
+// RecordCount returns the number of calls of RecordMigrated that have written, in this process.
+func (st *State) RecordCount() int { return st.records }

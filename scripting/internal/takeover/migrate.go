@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -55,8 +56,9 @@ type Row struct{ collection, key string }
 
 // Overwritten examines the migrate that ChangeCopy has run, before the commit. lost describes a
 // field that it has changed or removed, or rows that it has deleted; it is empty if there are none.
-// If it has changed a scalar, disturbed has the scalars that it has written, with other values:
-// none for a changed row, and the next higher one for a number that it has left as it was.
+//
+// If it has changed a scalar, disturbed has other values for the scalars that it has written, and
+// for the Misses of the space. A changed scalar is to be deleted, and the others get a number.
 func (t *Trial) Overwritten(space *state.Space) (lost string, disturbed map[Row][]byte) {
 	for _, w := range MigrationWrites(t.s, space) {
 		if w.Deleted > 0 {
@@ -70,19 +72,22 @@ func (t *Trial) Overwritten(space *state.Space) (lost string, disturbed map[Row]
 		}
 	}
 	disturbed, hasChanged := map[Row][]byte{}, false
-	for _, w := range writesSince(space, t.s.MigrationMark) {
-		r := Row{w.Collection, strings.Clone(w.Key)}
-		switch was := headOf(w.Before); {
+	for _, w := range space.Misses() {
+		disturbed[Row{w.Collection, w.Key}] = value.AppendNumber(nil, 1)
+	}
+	for _, w := range writesSince(space, space.Writes, t.s.MigrationMark) {
+		switch r := (Row{w.Collection, strings.Clone(w.Key)}); {
 		case t.s.Number(w.Collection) < 0 || !IsScalar(w.Before):
+			delete(disturbed, r)
 		case w.now != w.Before:
 			disturbed[r], hasChanged = nil, true
-		case was.Kind == value.Number:
-			disturbed[r] = value.AppendNumber(nil, was.Number+1)
+		default:
+			disturbed[r] = value.AppendNumber(nil, headOf(w.Before).Number+1)
 		}
 	}
-	if !hasChanged {
-		return "", nil
-	}
+	maps.DeleteFunc(disturbed, func(r Row, _ []byte) bool {
+		return !hasChanged || t.s.Number(r.collection) < 0
+	})
 	return "", disturbed
 }
 
@@ -112,7 +117,7 @@ func (t *Trial) MigrateAgain(
 	if f := callWithVersion(t.s, e, space, fx, script.Migrate, t.old.Version).Failure; f != nil {
 		return "", f
 	}
-	switch changes := changesSince(space, mark); {
+	switch changes := changesSince(space, space.Writes, mark); {
 	case len(changes) > 0:
 		return describeCollection(changes[0].Collection), nil
 	case fx.TimerBytes() != timers:
@@ -129,9 +134,12 @@ type written struct {
 	now string // the present value of the row
 }
 
-func writesSince(space *state.Space, mark int) (all []written) {
+// journal is Space.Writes or Space.WritesWithoutCuts.
+type journal func(mark int, f func(state.Write))
+
+func writesSince(space *state.Space, writes journal, mark int) (all []written) {
 	names, isSeen := space.Names(), map[Row]bool{}
-	space.Writes(mark, func(w state.Write) {
+	writes(mark, func(w state.Write) {
 		if r := (Row{w.Collection, w.Key}); !isSeen[r] {
 			isSeen[r] = true
 			now, _ := space.Live().Get(slices.Index(names, w.Collection), script.Raw(w.Key))
@@ -142,9 +150,9 @@ func writesSince(space *state.Space, mark int) (all []written) {
 }
 
 // changesSince is writesSince without the rows that have the value that they had at mark.
-func changesSince(space *state.Space, mark int) []written {
+func changesSince(space *state.Space, writes journal, mark int) []written {
 	isSame := func(w written) bool { return w.now == w.Before }
-	return slices.DeleteFunc(writesSince(space, mark), isSame)
+	return slices.DeleteFunc(writesSince(space, writes, mark), isSame)
 }
 
 // describeCollection names a collection of a space in the terms of a script.

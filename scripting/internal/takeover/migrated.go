@@ -1,7 +1,6 @@
 package takeover
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -23,22 +22,23 @@ import (
 const migratedLanguage = 12
 
 // StaysMigrated reports whether a rollback from running to an earlier version is to be recorded:
-// a migrate from that version has work to do on the present rows. isMended says that the function
-// rollback has run, and is not committed yet; work on the rows that it has changed does not count.
+// a migrate from that version has work to do on the present rows. If the function rollback has run,
+// its writes are not committed yet.
 func StaysMigrated(
 	e *core.Entry, level core.FeatureLevel, running *installed.Script, st *current.State, to int,
-	isMended bool,
+	hasRunRollback bool,
 ) (bool, error) {
-	records := level >= core.LevelLeftMigrations || running.Language >= migratedLanguage && !isMended
-	if !records || running.Version == to || !st.Writer.Has(script.Migrate) {
+	mayRecord := level >= core.LevelLeftMigrations ||
+		running.Language >= migratedLanguage && !hasRunRollback
+	if !mayRecord || running.Version == to || !st.Writer.Has(script.Migrate) {
 		return false, nil
 	}
 	s, err := running.NewUnrecorded()
 	switch {
 	case err != nil:
 		return false, err
-	case isMended:
-		return changesUnmended(e, s, st, to), nil
+	case hasRunRollback || running.Language == installed.OldestLanguage: // pcall hides its effects
+		return repeatsWork(e, s, st, to), nil
 	}
 	return hasEffect(s, st.Space.Live(), to), nil
 }
@@ -53,23 +53,90 @@ func hasEffect(s *script.Script, v *state.View, version int) bool {
 	return r.Failure != nil || s.Poll.NeedsEntry
 }
 
-// changesUnmended reports whether migrate changes or deletes a row that the entry has not changed.
-// It runs the function in s, which is of no use afterwards, and undoes its writes. If the
-// function fails, its writes up to the failure count.
-func changesUnmended(e *core.Entry, s *script.Script, st *current.State, version int) bool {
-	isMended := map[Row]bool{}
-	for _, w := range changesSince(st.Space, 0) {
-		isMended[Row{w.Collection, strings.Clone(w.Key)}] = true
+// repeatsWork reports whether the function rollback has left work of migrate in the rows. It runs
+// migrate twice in s, which is of no use afterwards, and undoes the runs. Work is left if:
+//
+//   - the first run fails, or
+//   - the first run changes a row, and the function rollback has changed none, or
+//   - both runs change a field that the function rollback has left as it was.
+func repeatsWork(e *core.Entry, s *script.Script, st *current.State, from int) bool {
+	space, mark := st.Space, st.Space.Mark()
+	changes := func(since int) map[Row]written {
+		all := map[Row]written{}
+		for _, w := range changesSince(space, space.WritesWithoutCuts, since) {
+			if s.Number(w.Collection) >= 0 {
+				w.now = strings.Clone(w.now)
+				all[Row{w.Collection, w.Key}] = w
+			}
+		}
+		return all
 	}
-	mark := st.Space.Mark()
-	defer st.Space.KeepMisses(len(st.Space.Misses()))
-	defer st.Effects.Rollback(st.Effects.Mark())
-	defer st.Space.Rollback(mark)
+	run := func() (_ map[Row]written, ok bool) {
+		since := space.Mark()
+		s.ContinueDraws(st.Writer)
+		r := callWithVersion(s, e, space, st.Effects, script.Migrate, from)
+		return changes(since), r.Failure == nil
+	}
+	defer space.KeepMisses(len(space.Misses()))
+	defer st.Effects.Rewind(st.Effects.Position())
+	defer space.Rollback(mark)
 	s.Group = st.Writer.Group
-	s.ContinueDraws(st.Writer)
 	st.BoundMigration(s)
-	callWithVersion(s, e, st.Space, st.Effects, script.Migrate, version)
-	return slices.ContainsFunc(changesSince(st.Space, mark), func(w written) bool {
-		return w.Before != "" && s.Number(w.Collection) >= 0 && !isMended[Row{w.Collection, w.Key}]
-	})
+	mended := changes(0)
+	first, ok := run()
+	if !ok {
+		return true
+	}
+	second, _ := run() // the writes before a failure count
+	for row, w := range first {
+		before := w.Before
+		if m, ok := mended[row]; ok {
+			before = m.Before
+		}
+		again, ok := second[row]
+		isUnmended := w.Before != "" && len(mended) == 0
+		if isUnmended || ok && changesKeptField(before, w.Before, w.now, again.now) {
+			return true
+		}
+	}
+	return false
+}
+
+// changesKeptField reports whether a scalar, at any depth of a value, is the same before and after
+// the function rollback, and then changes in each of two runs of migrate.
+func changesKeptField(before, after, once, twice string) bool {
+	if after == "" || once == after || twice == once {
+		return false
+	} else if IsScalar(after) {
+		return after == before
+	}
+	was, first, second := fieldsOf(before), fieldsOf(once), fieldsOf(twice)
+	for key, val := range fieldsOf(after) {
+		if changesKeptField(was[key], val, first[key], second[key]) {
+			return true
+		}
+	}
+	return false
+}
+
+// fieldsOf returns the encoded values of a stored table by their encoded keys. What is stored has
+// been checked, so errors are not.
+func fieldsOf(stored string) map[string]string {
+	fields, r := map[string]string{}, value.NewReader(script.Raw(stored))
+	next := func() string {
+		from := r.Pos()
+		_ = r.Skip()
+		return stored[from:r.Pos()]
+	}
+	head, _ := r.Next()
+	for i := range head.Len {
+		switch head.Kind {
+		case value.Map:
+			key := next()
+			fields[key] = next()
+		case value.Array:
+			fields[string(value.AppendNumber(nil, float64(i+1)))] = next()
+		}
+	}
+	return fields
 }

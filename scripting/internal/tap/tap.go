@@ -58,8 +58,8 @@ type Machine interface {
 	Language() uint32
 	// Level returns the feature level of the group.
 	Level() core.FeatureLevel
-	// Records returns a number that rises with each entry that records that the data stays migrated.
-	Records() int
+	// RecordCount rises with each entry that records that the data stays migrated.
+	RecordCount() int
 	// Migrate returns a copy of the rows as a push in an entry would leave them to the script s.
 	Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure)
 	// Preview returns what a push of the script s in an entry would write, and why it would be

@@ -20,70 +20,81 @@ import (
 // This file describes what a rollback has left in the data, and a push would take up again.
 
 // repeatedMigration returns a note for each migration that a rollback has left in the data, unless
-// the migrate of next passes harmOf. Clients refuse the push by the words of a note up to the
-// semicolon, so these must never change. next is of no use afterwards.
-func (v *View) repeatedMigration(next *script.Script) (notes []string) {
+// the migrate of next is harmless. Clients recognize a note by its words up to the semicolon, so
+// these must never change. They refuse the push unless isRepeatable. next is of no use afterwards.
+func (v *View) repeatedMigration(next *script.Script) (notes []string, isRepeatable bool) {
 	at := slices.Index(v.v.Names(), stored.MigratedName)
 	if at < 0 || !takeover.Migrates(next, v.s) {
-		return nil
+		return nil, false
 	}
-	outcome := sync.OnceValue(func() string { return v.tryMigrate(next) })
+	try := sync.OnceValue(func() harm { return v.tryMigrate(next) })
 	script.Walk(v.v, at, func(p state.Pair) {
-		if left := script.VersionIn(p.Val); !v.installed.KeepsMigrateSince(v.s, left) && outcome() != "" {
+		left := script.VersionIn(p.Val)
+		if !v.installed.KeepsMigrateSince(v.s, left) && try().what != "" {
 			notes = append(notes, fmt.Sprintf("version %d was rolled back, and the data has stayed "+
 				"migrated; migrate of version %d would run on it with from = %d, and %s", left,
-				next.Version, v.s.Version, outcome()))
+				next.Version, v.s.Version, try().what))
 		}
 	})
-	return notes
+	return notes, notes != nil && try().isRepeatable
 }
 
-// untried begins the outcome of a trial that has no result.
+// harm is what migrate may do to migrated data.
+type harm struct {
+	what         string // empty: nothing
+	isRepeatable bool   // a second run changes nothing
+}
+
+// untried begins the harm of a trial that has no result.
 const untried = "cannot be tried twice: "
 
 // tryMigrate returns the result of harmOf for a copy of the state.
-func (v *View) tryMigrate(next *script.Script) (outcome string) {
+func (v *View) tryMigrate(next *script.Script) (h harm) {
 	old, err := v.installed.NewUnrecorded()
 	if err != nil {
-		return untried + err.Error()
+		return harm{what: untried + err.Error()}
 	}
 	c := v.newCheck(takeover.NewTrial(nil, nil, old, next))
 	next.Watch(c.isAbandoned)
 	hasRoom := c.onCopy(func(space *state.Space, fx *effects.Store) {
-		outcome = harmOf(c.trial, &c.entry, space, fx)
+		h = harmOf(c.trial, &c.entry, space, fx)
 	})
 	if !hasRoom {
-		return untried + noRoomForCopy
+		return harm{what: untried + noRoomForCopy}
 	}
-	return outcome
+	return h
 }
 
-// harmOf describes the harm that migrate may do to migrated data, or returns an empty string. The
-// first run is a repetition already, and may do harm that a second run does not add to. So:
+// harmOf runs migrate twice. The first run is a repetition already, and may do harm that a second
+// run does not add to. No trial tells that from work on rows of the earlier version. So a
+// repeatable migrate is harmless only under these conditions:
 //
-//  1. The second run changes nothing.
-//  2. The first run deletes no row, and changes or removes no field.
-//  3. If the first run changes a scalar, a third run restores all scalars that the first has
+//  1. The first run deletes no row, and changes or removes no field.
+//  2. If the first run changes a scalar, a third run restores all scalars that the first has
 //     written, after they have been disturbed. So the results do not depend on what they replace.
-func harmOf(t *takeover.Trial, e *core.Entry, space *state.Space, fx *effects.Store) string {
+func harmOf(t *takeover.Trial, e *core.Entry, space *state.Space, fx *effects.Store) harm {
+	space.OnCommit(func() {}) // so that it notes Misses
 	if _, f := t.ChangeCopy(e, space, fx); f != nil {
-		return untried + f.Message
+		return harm{what: untried + f.Message}
 	}
 	lost, disturbed := t.Overwritten(space)
 	space.Commit()
 	fx.Commit()
 	switch changed, f := t.MigrateAgain(e, space, fx, nil); {
 	case f != nil:
-		return "fails if it runs twice: " + f.Message
+		return harm{what: "fails if it runs twice: " + f.Message}
 	case changed != "":
-		return "each run changes " + changed + " again"
+		return harm{what: "each run changes " + changed + " again"}
 	case len(disturbed) == 0:
-		return lost
+	default:
+		if changed, f := t.MigrateAgain(e, space, fx, disturbed); f != nil || changed != "" {
+			lost = "overwrites values that it does not recompute from other rows"
+		}
 	}
-	if changed, f := t.MigrateAgain(e, space, fx, disturbed); f != nil || changed != "" {
-		return "overwrites values that it does not recompute from other rows"
+	if lost != "" {
+		lost += "; check that it leaves the migrated rows alone"
 	}
-	return ""
+	return harm{what: lost, isRepeatable: true}
 }
 
 // maxProbedRows is the number of rows on which convert must show that it overwrites a field.

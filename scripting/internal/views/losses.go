@@ -50,11 +50,15 @@ func (v *View) Losses(a *requests.Arguments) core.Result {
 		warnings = append(warnings, w)
 	}
 	answer := map[string]any{"warnings": warnings}
-	for _, w := range slices.Concat(v.notesOn(lint.Subject{Script: next, Text: target.Text}, src),
-		v.endedExports(target.Language), v.leftFields(next), v.erasedValues(next),
-		v.repeatedMigration(next)) {
+	all := slices.Concat(v.notesOn(lint.Subject{Script: next, Text: target.Text}, src),
+		v.endedExports(target.Language), v.leftFields(next), v.erasedValues(next))
+	repeated, isRepeatable := v.repeatedMigration(next)
+	for _, w := range append(all, repeated...) {
 		notes, _ := answer["notes"].([]any)
 		answer["notes"] = append(notes, w)
+	}
+	if isRepeatable {
+		answer["repeatable"] = true
 	}
 	return requests.Reply(answer)
 }

@@ -175,7 +175,8 @@ const (
 	// Losses is the query @losses(file, text, language); no text stands for a rollback. It answers
 	// {warnings}: a sentence for each thing that this change of the script would lose or hold up.
 	// If there are any, notes has the warnings that came with release 0.5. After a rollback that has
-	// left the data migrated, the query runs migrate twice on a copy of the state.
+	// left the data migrated, the query runs migrate twice on a copy of the state. If it has a
+	// note although the second run changes nothing, repeatable is true.
 	Losses = "@losses"
 )
 

@@ -54,13 +54,13 @@ var deploys = []Mutant{
 		Name: "rollback: any function rollback counts as reversing migrate",
 		File: "scripting/internal/takeover/migrated.go", Package: "cli/script",
 		Test: "TestPushRefusesToRepeatAMigrationThatARollbackHasLeft",
-		Old:  "return changesUnmended(e, s, st, to), nil",
+		Old:  "return repeatsWork(e, s, st, to), nil",
 		New:  "return false, nil",
 	}, {
 		Name: "rollback: the events of its run of migrate stay",
 		File: "scripting/internal/takeover/migrated.go", Package: "scripting/internal/behaviour",
 		Test: "TestRunOfMigrateInARollbackLeavesNoTrace",
-		Old:  "defer st.Effects.Rollback(st.Effects.Mark())",
+		Old:  "defer st.Effects.Rewind(st.Effects.Position())",
 		New:  "",
 	}, {
 		Name: "push: the second run of migrate draws other values",
