@@ -13,8 +13,8 @@ import (
 
 func TestVersion(t *testing.T) {
 	for asJSON, want := range map[bool]string{
-		false: `^tidelock v1.2.3 go1\..*\ncommit   abc\nformats  archived_log=\d backup=\d .* wal=\d\n$`,
-		true:  `^{"commit":"abc","formats":{"archived_log":\d,"backup":\d,.*"version":"v1.2.3"}\n$`,
+		false: `^tidelock v1.2.3 go1\..*\ncommit   abc\nformats  archived_log=\d backup=\d+ .* wal=\d\n$`,
+		true:  `^{"commit":"abc","formats":{"archived_log":\d,"backup":\d+,.*"version":"v1.2.3"}\n$`,
 	} {
 		var out strings.Builder
 		if err := run(Options{program.Streams{Out: &out}, "v1.2.3", "abc", asJSON}); err != nil {
