@@ -24,8 +24,8 @@ func TestPushRefusesToRepeatAMigrationThatARollbackHasLeft(t *testing.T) {
 	draws := migrate(`rows:set("t", ctx.time() + math.random(1e9))
 		rows:set(random:token(), 1)`)
 	app := func(version int, fields string) string {
-		return "local random, mail = state.random(), service('mail')\n" + typedApp(version, "integer",
-			"internal = { ring = function() end }, "+fields)
+		return "local random, mail, id = state.random(), service('mail'), state.value('id')\n" +
+			typedApp(version, "integer", "internal = { ring = function() end }, "+fields)
 	}
 	for name, c := range map[string]struct {
 		first, flag string
@@ -40,6 +40,11 @@ func TestPushRefusesToRepeatAMigrationThatARollbackHasLeft(t *testing.T) {
 			"rows:set('a', 5) end end,", "", 2, scales, "changes 'rows'"},
 		"function writes other rows": {scales + "rollback = function() rows:set('b', 0) end,", "", 2,
 			scales, "changes 'rows'"},
+		"function leaves a timer": {migrate(`timer.at(1e9, "ring")`) + undoes, "", 2,
+			migrate(`timer.at(1e9, "ring")`), "the timers"},
+		"function cancels a timer": {migrate(`id:set(timer.at(1e9, "ring"))`) +
+			`rollback = function() timer.cancel(id:get()) id:set(nil) end,`, "", 2,
+			migrate(`timer.at(1e9, "ring")`), ""},
 		"timer":        {scales, "", 2, migrate(`timer.at(1e9, "ring")`), "the timers"},
 		"event":        {scales, "", 2, migrate(`emit("bonus", {})`), "the events"},
 		"outside call": {scales, "", 2, migrate(`mail:call({})`), "the outside calls"},

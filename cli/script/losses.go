@@ -81,8 +81,7 @@ func (c *change) checkRepetition(ctx context.Context, query []byte, losses answe
 		reason += fmt.Sprintf("; the log could not be searched for an undo (%v)", err)
 	}
 	return nil, &core.Failure{Code: scripting.Refused, Message: reason + "; nothing has changed; " +
-		"push a version whose migrate leaves the migrated rows alone or, if no row is migrated, add " +
-		"--skip-checks"}
+		"let migrate leave the migrated rows alone or, if it does, add --skip-checks"}
 }
 
 // noRisk matches the warnings that do not say that this push may harm data.

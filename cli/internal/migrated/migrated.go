@@ -107,10 +107,11 @@ func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ err
 	origin, _ := m.Running()
 	running, wasMigrated := origin, hasNote(m, losses)
 	err = r.PlayTo(p.last, func(e *core.Entry) error {
-		before, isMended, records := running, callsRollback(m, e), m.Tap().RecordCount()
+		before, callsFunction, records := running, callsRollback(m, e), m.Tap().RecordCount()
 		err := r.Play(e)
 		running, _ = m.Running()
 		isRecorded := m.Tap().RecordCount() > records
+		isReversed := callsFunction && !isRecorded
 		switch last := len(all) - 1; {
 		case running.Name != before.Name:
 			origin, wasMigrated, all = running, false, nil
@@ -118,7 +119,7 @@ func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ err
 			all = append(all, push{index: e.Index, version: running.Version})
 		case running.Version == before.Version && isRecorded: // by the undo of a rollback
 			wasMigrated = true
-		case running.Version < before.Version && isMended && !isRecorded && last >= 0 &&
+		case running.Version < before.Version && isReversed && last >= 0 &&
 			all[last].version == before.Version:
 			all = all[:last]
 		}

@@ -74,6 +74,9 @@ func TestRollbackRecordsEveryMigrationThatItLeavesFromLevel9(t *testing.T) {
 		{"scale(4) other:set('runs', (other:get('runs') or 0) + 1)", "scale(0.25)", true},
 		{"scale(4) other:set('stamp', { at = ctx.index() })", "scale(0.25)", false},
 		{"scale(4) other:set('stamp', math.random(1e9))", "scale(0.25)", false},
+		{"if not other:get('done') then scale(4) other:set('done', 1) end", "other:delete('done')", true},
+		{"if not other:get('done') then scale(4) other:set('done', 1) end",
+			"scale(0.25) other:delete('done')", false},
 		{"resize(4, 2)", "resize(0.25, 0.5)", false},
 		{"resize(4, 2)", "resize(0.25, 1)", true},
 	} {
@@ -99,10 +102,12 @@ func TestRollbackRecordsEveryMigrationThatItLeavesFromLevel9(t *testing.T) {
 }
 
 func TestRunOfMigrateInARollbackLeavesNoTrace(t *testing.T) {
-	const fields = `rollback = function() scale(0.25) other:delete("n") emit("back", {}) end,
+	const fields = `rollback = function()
+  scale(0.25) other:delete("n") emit("back", {}) timer.cancel(other:get("t")) other:delete("t")
+end,
 migrate = function()
   scale(4) other:set("n", math.random(9)) other:delete("none")
-  emit("forth", {}) timer.at(1e9, "put", "c")
+  emit("forth", {}) other:set("t", timer.at(1e9, "put", "c"))
 end`
 	got := snapshotOf(t, rolledBack(t, core.FeatureLevel9, 12, fields).Machine)
 	want := snapshotOf(t, rolledBack(t, core.FeatureLevel8, 12, fields).Machine)
@@ -112,7 +117,7 @@ end`
 }
 
 func TestRollbackDoesNotListTheRowsOfAMapThatItEmpties(t *testing.T) {
-	const rows, text = 50_000, `local m = state.map("m")
+	const rows, text = 110_000, `local m = state.map("m")
 return { name = "x", version = %d, migrate = function() end, rollback = function() m:remove({}) end,
   commands = { fill = function(n) for i = n, n + 9999 do m:set(i, 5) end end } }`
 	w := newWarned(t, 12, fmt.Sprintf(text, 1))
@@ -128,5 +133,30 @@ return { name = "x", version = %d, migrate = function() end, rollback = function
 	runtime.ReadMemStats(&after)
 	if n := after.Mallocs - before.Mallocs; filled != rows || r.Failure != nil || n > rows/2 {
 		t.Errorf("got %v and %d allocations for %d rows, want far fewer", r.Failure, n, filled)
+	}
+}
+
+func TestRollbackSeesTheRowsThatAFunctionClearsAndWritesAgain(t *testing.T) {
+	const text = `local m = state.map("m")
+local function rewrite(by)
+  local all = {}
+  for k, n in m:pairs() do all[k] = n * by end
+  m:remove({})
+  for k, n in ipairs(all) do m:set(k, n) end
+end
+return { name = "x", version = %d, migrate = function() rewrite(4) end,
+  rollback = function() %s end,
+  commands = { fill = function() for i = 1, 200 do m:set(i, 5) end end } }`
+	for rollback, want := range map[string]bool{"": true, "rewrite(1)": true, "rewrite(0.25)": false} {
+		w := newWarned(t, 12, fmt.Sprintf(text, 1, ""))
+		w.SetLevel(core.LevelLeftMigrations)
+		w.apply(EncodeCall("fill"))
+		second := Source{Name: "x.lua", Text: fmt.Appendf(nil, text, 2, rollback)}
+		w.apply(EncodePushIn(second, scriptOf(w).Hash, 12))
+		r := w.apply(EncodeRollback(scriptOf(w).Hash))
+		names := spaceOf(w).Live().Names()
+		if r.Failure != nil || slices.Contains(names, migratedName) != want {
+			t.Errorf("%q: got %v and the collections %q", rollback, r.Failure, names)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/current"
@@ -53,66 +54,106 @@ func hasEffect(s *script.Script, v *state.View, version int) bool {
 	return r.Failure != nil || s.Poll.NeedsEntry
 }
 
-// repeatsWork reports whether the function rollback has left work of migrate in the rows. It runs
-// migrate twice in s, which is of no use afterwards, and undoes the runs. Work is left if:
+const (
+	// stampShift changes every part of a date, from the year to the second.
+	stampShift = 400*24*time.Hour + time.Hour + time.Minute + time.Second
+	// maxCutRows is the most rows of deleted ranges that are compared. No limit of a call bounds them.
+	maxCutRows = 100_000
+)
+
+// repeatsWork reports whether the function rollback has left work of migrate in the state. s is of
+// no use afterwards. Work is left in these cases:
 //
-//   - the first run fails, or
-//   - the first run changes a row, and the function rollback has changed none, or
-//   - both runs change a field that the function rollback has left as it was.
+//   - migrate fails.
+//   - migrate adds to pending timers, of which the function rollback has changed none.
+//   - migrate changes a field that the function rollback has left as it was. A stamp does not
+//     count, which is a field that would get another value in a later entry.
 func repeatsWork(e *core.Entry, s *script.Script, st *current.State, from int) bool {
-	space, mark := st.Space, st.Space.Mark()
-	changes := func(since int) map[Row]written {
-		all := map[Row]written{}
-		for _, w := range changesSince(space, space.WritesWithoutCuts, since) {
-			if s.Number(w.Collection) >= 0 {
-				w.now = strings.Clone(w.now)
-				all[Row{w.Collection, w.Key}] = w
-			}
-		}
-		return all
-	}
-	run := func() (_ map[Row]written, ok bool) {
-		since := space.Mark()
-		s.ContinueDraws(st.Writer)
-		r := callWithVersion(s, e, space, st.Effects, script.Migrate, from)
-		return changes(since), r.Failure == nil
-	}
-	defer space.KeepMisses(len(space.Misses()))
-	defer st.Effects.Rewind(st.Effects.Position())
-	defer space.Rollback(mark)
 	s.Group = st.Writer.Group
-	st.BoundMigration(s)
-	mended := changes(0)
-	first, ok := run()
-	if !ok {
+	st.BoundMigration(s) // as for a push; s is dropped
+	mended := changedRows(s, st.Space, 0)
+	keepsTimers := st.Effects.TimerBytes() > 0 && st.Effects.Space().Mark() == 0
+	now := tryOnce(e, s, st, from)
+	if now.hasFailed || now.addsTimers && keepsTimers {
 		return true
+	} else if !changesKept(mended, now.rows, nil) {
+		return false
 	}
-	second, _ := run() // the writes before a failure count
-	for row, w := range first {
-		before := w.Before
+	later := *e
+	later.Index, later.Time = e.Index+1, e.Time+int64(stampShift)
+	return changesKept(mended, now.rows, tryOnce(&later, s, st, from).rows)
+}
+
+// changesKept is forms.changesKeptField for any of the migrated rows.
+func changesKept(mended, migrated, later map[Row]change) bool {
+	for row, c := range migrated {
+		f := forms{c.before, c.before, c.after, c.after}
 		if m, ok := mended[row]; ok {
-			before = m.Before
+			f.original = m.before
 		}
-		again, ok := second[row]
-		isUnmended := w.Before != "" && len(mended) == 0
-		if isUnmended || ok && changesKeptField(before, w.Before, w.now, again.now) {
+		if l, ok := later[row]; ok {
+			f.later = l.after
+		}
+		if f.changesKeptField() {
 			return true
 		}
 	}
 	return false
 }
 
-// changesKeptField reports whether a scalar, at any depth of a value, is the same before and after
-// the function rollback, and then changes in each of two runs of migrate.
-func changesKeptField(before, after, once, twice string) bool {
-	if after == "" || once == after || twice == once {
-		return false
-	} else if IsScalar(after) {
-		return after == before
+// change has two stored values of a row. An empty one stands for no row.
+type change struct{ before, after string }
+
+// changedRows returns the changes since a mark in the collections of s.
+func changedRows(s *script.Script, space *state.Space, mark int) map[Row]change {
+	all, writes := map[Row]change{}, space.Writes
+	if space.Cuts.CutRows(mark) > maxCutRows {
+		writes = space.WritesWithoutCuts
 	}
-	was, first, second := fieldsOf(before), fieldsOf(once), fieldsOf(twice)
-	for key, val := range fieldsOf(after) {
-		if changesKeptField(was[key], val, first[key], second[key]) {
+	for _, w := range changesSince(space, writes, mark) {
+		if s.Number(w.Collection) >= 0 {
+			all[Row{w.Collection, strings.Clone(w.Key)}] = change{w.Before, strings.Clone(w.now)}
+		}
+	}
+	return all
+}
+
+// run is what a run of migrate does.
+type run struct {
+	rows                  map[Row]change
+	addsTimers, hasFailed bool
+}
+
+// tryOnce runs migrate, and undoes the run.
+func tryOnce(e *core.Entry, s *script.Script, st *current.State, from int) run {
+	mark, timers := st.Space.Mark(), st.Effects.TimerBytes()
+	defer st.Space.KeepMisses(len(st.Space.Misses()))
+	defer st.Effects.Rewind(st.Effects.Position())
+	defer st.Space.Rollback(mark)
+	s.ContinueDraws(st.Writer)
+	if callWithVersion(s, e, st.Space, st.Effects, script.Migrate, from).Failure != nil {
+		return run{hasFailed: true}
+	}
+	return run{rows: changedRows(s, st.Space, mark), addsTimers: st.Effects.TimerBytes() > timers}
+}
+
+// forms has the stored values of a row, or of a field.
+type forms struct {
+	original, rolledBack string // before and after the function rollback
+	migrated, later      string // after migrate, in the entry of the rollback and in a later one
+}
+
+// changesKeptField reports whether migrate changes a scalar, at any depth, that the function
+// rollback has left as it was, and that is no stamp.
+func (f forms) changesKeptField() bool {
+	if f.rolledBack == "" || f.migrated == f.rolledBack {
+		return false
+	} else if IsScalar(f.rolledBack) {
+		return f.rolledBack == f.original && f.later == f.migrated
+	}
+	original, migrated, later := fieldsOf(f.original), fieldsOf(f.migrated), fieldsOf(f.later)
+	for key, val := range fieldsOf(f.rolledBack) {
+		if (forms{original[key], val, migrated[key], later[key]}).changesKeptField() {
 			return true
 		}
 	}

@@ -85,8 +85,7 @@ func harmOf(t *takeover.Trial, e *core.Entry, space *state.Space, fx *effects.St
 		return harm{what: "fails if it runs twice: " + f.Message}
 	case changed != "":
 		return harm{what: "each run changes " + changed + " again"}
-	case len(disturbed) == 0:
-	default:
+	case len(disturbed) > 0:
 		if changed, f := t.MigrateAgain(e, space, fx, disturbed); f != nil || changed != "" {
 			lost = "overwrites values that it does not recompute from other rows"
 		}
