@@ -38,7 +38,7 @@ func StaysMigrated(
 	switch {
 	case err != nil:
 		return false, err
-	case hasRunRollback || running.Language == installed.OldestLanguage: // pcall hides its effects
+	case hasRunRollback, running.Language == installed.OldestLanguage: // its pcall defeats hasEffect
 		return repeatsWork(e, s, st, to), nil
 	}
 	return hasEffect(s, st.Space.Live(), to), nil
