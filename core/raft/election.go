@@ -222,7 +222,7 @@ func (r *Raft) handlePreVote(m core.Message) {
 		return
 	}
 	if r.mayGrantVote(m) && r.upToDate(m) {
-		r.blockingTicks = 0 // this candidate can bring the log to the others
+		r.noteGrant(&m)
 		r.replyToCandidate(m, core.Message{Kind: core.MsgPreVoteReply, Term: m.Term})
 		return
 	}

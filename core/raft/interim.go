@@ -26,12 +26,24 @@ func (r *Raft) interimPatience() int { return r.config.ElectionTicks << maxLeade
 
 // noteRefusal records if the refused pre-vote m is from a voter with a shorter log.
 func (r *Raft) noteRefusal(m *core.Message) {
-	p := r.peer(m.From)
-	isVoter := p != nil && p.member.Role&core.Voter != 0
 	isOnlyForItsLog := r.mayGrantVote(*m) && m.Log.Before(r.log.last)
-	if isVoter && isOnlyForItsLog && r.voteCounts(r.membership(), p.member, m.Candidate()) {
+	if isOnlyForItsLog && r.isFromCountedVoter(m) {
 		r.blocked, r.blockingTicks = m.From, r.interimPatience()
 	}
+}
+
+// noteGrant forgets a refusal if the granted pre-vote m is from a voter that can bring the log to
+// the others. A candidate whose own vote does not count may never win.
+func (r *Raft) noteGrant(m *core.Message) {
+	if r.isFromCountedVoter(m) {
+		r.blockingTicks = 0
+	}
+}
+
+func (r *Raft) isFromCountedVoter(m *core.Message) bool {
+	p := r.peer(m.From)
+	return p != nil && p.member.Role&core.Voter != 0 &&
+		r.voteCounts(r.membership(), p.member, m.Candidate())
 }
 
 // finishInterim makes an interim leader step down once a successor has the whole log. If the
