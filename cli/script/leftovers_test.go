@@ -120,7 +120,11 @@ func TestMigrationThatSkipsMigratedRowsIsRepeated(t *testing.T) {
 	f.Add(t, "t-1", "", typedApp(1, "any", ""), directory.Ready)
 	f.must(f.calls("t-1", "put", "a", `{"n":5}`))
 	f.must(f.on("t-1", "push", script(t, second)))
+	f.must(f.on("t-1", "rollback"))
 	f.must(f.calls("t-1", "put", "b", `{"n":7}`))
+	f.wantDoubt(second, "")
+
+	f.must(f.calls("t-1", "put", "c", `{"n":9}`)) // without the mark, so the rollback is recorded
 	f.must(f.on("t-1", "rollback"))
 	f.wantDoubt(second, "overwrites n in 'rows'")
 }
