@@ -184,7 +184,8 @@ func (u *Undo) HasReversedMigration() bool {
 	u.followScript()
 	hasRows := false
 	for _, t := range u.ordered {
-		if u.first.collections[t.Collection] == nil || t.by.kind == Conversion && t.byCall == nil {
+		isOnlyConverted := t.by.kind == Conversion && t.byCall == nil
+		if u.first.collections[t.Collection] == nil || isOnlyConverted {
 			continue
 		}
 		hasRows = true

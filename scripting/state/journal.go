@@ -18,7 +18,8 @@ func (s *Space) WritesWithoutCuts(mark int, f func(Write)) { s.writes(mark, fals
 func (s *Space) writes(mark int, withCuts bool, f func(Write)) {
 	for i := mark; i < s.journal.len(); i++ {
 		switch ch := s.journal.at(i); {
-		case ch.in.by != "" || ch.cuts && !withCuts:
+		case ch.in.by != "":
+		case ch.cuts && !withCuts:
 		case ch.cuts:
 			s.cutWrites(s.cuts[ch.was].shares, f)
 		case ch.in.host != nil:

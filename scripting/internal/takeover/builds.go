@@ -15,8 +15,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-// BuildsName is the collection of the builds, by number. It follows those of the script, and exists
-// only while it has some. Each is an array of the fields of Build.
+// BuildsName is the collection of the builds, by number. It follows the collections of the script,
+// and exists only while there is a build. Each build is an array of the fields of Build.
 const BuildsName = "@builds"
 
 // The limits of one step of a build or a conversion.

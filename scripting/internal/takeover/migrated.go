@@ -19,7 +19,7 @@ import (
 // The record is part of the state, so these rules must never change for a feature level.
 
 // migratedLanguage is the first version of the language whose rollbacks are recorded below
-// core.LevelLeftMigrations. Those that call a function rollback are not.
+// core.LevelLeftMigrations. At those levels, a rollback that calls a function is not recorded.
 const migratedLanguage = 12
 
 // StaysMigrated reports whether a rollback from running to an earlier version is to be recorded:
@@ -29,8 +29,8 @@ func StaysMigrated(
 	e *core.Entry, level core.FeatureLevel, running *installed.Script, st *current.State, to int,
 	hasRunRollback bool,
 ) (bool, error) {
-	mayRecord := level >= core.LevelLeftMigrations ||
-		running.Language >= migratedLanguage && !hasRunRollback
+	recordsAtAnyLevel := running.Language >= migratedLanguage && !hasRunRollback
+	mayRecord := recordsAtAnyLevel || level >= core.LevelLeftMigrations
 	if !mayRecord || running.Version == to || !st.Writer.Has(script.Migrate) {
 		return false, nil
 	}
@@ -74,7 +74,8 @@ func repeatsWork(e *core.Entry, s *script.Script, st *current.State, from int) b
 	mended := changedRows(s, st.Space, 0)
 	keepsTimers := st.Effects.TimerBytes() > 0 && st.Effects.Space().Mark() == 0
 	now := tryOnce(e, s, st, from)
-	if now.hasFailed || now.addsTimers && keepsTimers {
+	repeatsTimers := now.addsTimers && keepsTimers
+	if now.hasFailed || repeatsTimers {
 		return true
 	} else if !changesKept(mended, now.rows, nil) {
 		return false
@@ -84,7 +85,7 @@ func repeatsWork(e *core.Entry, s *script.Script, st *current.State, from int) b
 	return changesKept(mended, now.rows, tryOnce(&later, s, st, from).rows)
 }
 
-// changesKept is forms.changesKeptField for any of the migrated rows.
+// changesKept reports whether forms.changesKeptField holds for any of the migrated rows.
 func changesKept(mended, migrated, later map[Row]change) bool {
 	for row, c := range migrated {
 		f := forms{c.before, c.before, c.after, c.after}
