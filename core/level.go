@@ -98,6 +98,8 @@ const (
 	LevelBackup10 = FeatureLevel9 // a backup has version 10: readers of version 9 refuse the level
 
 	LevelLeftMigrations = FeatureLevel9 // every rollback or undo that leaves data migrated records it
+
+	LevelCommands = FeatureLevel9 // the enabled commands of a CommandLister are replicated
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -112,6 +112,10 @@ func rowOf(e *core.Entry, commit core.Index) row {
 			r.Command = "(set the size limit) " + quote.Terminal(string(content))
 			r.about = "change of the machine's size limit: " + string(content)
 			return r
+		case access.OfCommands:
+			r.Command = "(enable commands) " + shorten(string(content))
+			r.about = "list of the commands that the machine may run: " + string(content)
+			return r
 		case access.OfFloor:
 			r.Command = "(follow a change of access)"
 			r.about = "notice that users or their permissions have changed in the machine default"

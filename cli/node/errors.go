@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -31,7 +32,7 @@ func ExitError(err error) error {
 	}
 	var script *scripting.ScriptError
 	if errors.As(err, &script) || errors.Is(err, scripting.ErrLanguage) ||
-		errors.Is(err, scripting.ErrLibrary) {
+		errors.Is(err, scripting.ErrLibrary) || errors.Is(err, core.ErrLacksCommand) {
 		return exit.Mark(err, exit.ErrRefused)
 	}
 	return err

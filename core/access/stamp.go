@@ -21,6 +21,7 @@ const (
 	OfFloor     Content = 6 // a Floor in JSON, in another group
 
 	OfSizeLimit Content = 7 // a session.SizeLimit in JSON; needs core.LevelMaxSize
+	OfCommands  Content = 8 // a session.Commands in JSON; needs core.LevelCommands
 )
 
 // Stamp names the user of an entry of kind core.EntrySession, whose data it begins.
@@ -111,7 +112,7 @@ func (p *Policy) DecodeStamp(src []byte) (s Stamp, content []byte, ok bool) {
 	kind := src[len(stampMark)]
 	s.Content, src = Content(kind&^(hasClaims|hasBorn)), src[len(stampMark)+1:]
 	checked, n := binary.Uvarint(src)
-	if n <= 0 || s.Content < OfCommand || s.Content > OfSizeLimit {
+	if n <= 0 || s.Content < OfCommand || s.Content > OfCommands {
 		return Stamp{}, nil, false
 	}
 	if kind&hasBorn != 0 {

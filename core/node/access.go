@@ -15,6 +15,12 @@ func (n *Node) Access(g core.GroupID) func() *access.State { return n.handler.Ac
 // core.DefaultGroup, which must be open. Both may be called from any goroutine.
 func (n *Node) Directory() func() *directory.Directory { return n.handler.Directory() }
 
+// Commands is Directory for the enabled commands; see session.Machine.Commands.
+func (n *Node) Commands() func() *session.Commands {
+	m, _ := n.handler.states.Load(core.DefaultGroup)
+	return m.(*session.Machine).Commands
+}
+
 // Access is Node.Access.
 func (h *Handler) Access(g core.GroupID) func() *access.State {
 	if m, ok := h.states.Load(g); ok {

@@ -22,6 +22,7 @@ type Contract struct {
 	UserApplier   core.UserApplier
 	ClaimsApplier core.ClaimsApplier
 	LargeReplier  LargeReplier
+	CommandLister core.CommandLister
 
 	// LongQuerier is a Reader with queries that may run for many seconds. No other query waits behind
 	// those. IsLongQuery may be called from any goroutine.
@@ -196,6 +197,7 @@ func ContractOf(m core.StateMachine) *Contract {
 	resolve(m, &c.UserApplier)
 	resolve(m, &c.ClaimsApplier)
 	resolve(m, &c.LargeReplier)
+	resolve(m, &c.CommandLister)
 	resolve(m, &c.LongQuerier)
 	resolve(m, &c.Leveled)
 	resolve(m, &c.Readier)

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"bytes"
 	"cmp"
 	"strconv"
 	"strings"
@@ -14,8 +13,11 @@ import (
 // HasDirectory reports whether a snapshot that begins with head has a directory. It needs the first
 // 8 bytes.
 func HasDirectory(head []byte) bool {
-	return bytes.HasPrefix(head, []byte(magicDirectory)) ||
-		bytes.HasPrefix(head, []byte(magicBoundDirectory))
+	switch string(head[:min(len(head), len(magic))]) {
+	case magicDirectory, magicBoundDirectory, magicCommandsDirectory:
+		return true
+	}
+	return false
 }
 
 // Detach prepares a state from a backup as the initial state of another group. It empties the

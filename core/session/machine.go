@@ -47,6 +47,10 @@ type Machine struct {
 
 	directory atomic.Pointer[directory.Directory]
 
+	commands       atomic.Pointer[Commands] // nil: the inner machine gets every call
+	commandsDigest uint64
+	runnable       map[string]bool // the commands of inner, if it lists them
+
 	lastFailure *core.Failure // of the last command of the last flush, before Escape
 	limitsLarge bool          // inner is a LargeReplier
 	most        limits
@@ -81,6 +85,7 @@ type target struct {
 func Wrap(inner core.StateMachine) *Machine {
 	m := &Machine{inner: inner, contract: ContractOf(inner), table: newTable(), keys: newKeyTable()}
 	m.limitsLarge = m.contract.LargeReplier != nil
+	m.runnable = runnableOf(m.contract.CommandLister)
 	m.Shrink(1)
 	m.access.Store(access.NewState())
 	m.directory.Store(new(directory.Directory))
@@ -130,7 +135,7 @@ const maxHeldResult = 64 << 10
 func (m *Machine) ApplySome(
 	dst []core.Result, entries []core.Entry,
 ) (_ []core.Result, n int, err error) {
-	if m.bound == nil && onlyCommands(entries) && !m.Access().Policy.Enabled {
+	if m.bound == nil && onlyCommands(entries) && !m.Access().Policy.Enabled && m.Commands() == nil {
 		dst, err = m.applyPlain(dst, entries)
 		return dst, len(entries), err
 	}
@@ -363,14 +368,14 @@ func (m *Machine) Query(request []byte) core.Result { return Escape(m.inner.Quer
 func (m *Machine) Close() error { return m.inner.Close() }
 
 // Digest combines the digests of the inner machine, the sessions, the keys, the users, the
-// directory and the standing bound. It is zero if the inner machine has none.
+// directory, the standing bound and the enabled commands. It is zero if the inner machine has none.
 func (m *Machine) Digest() uint64 {
 	d := m.contract.Digester
 	if d == nil {
 		return 0
 	}
 	return d.Digest() ^ m.table.digest ^ m.keys.digest ^ m.Access().Digest() ^
-		m.Directory().Digest() ^ m.standing.digest
+		m.Directory().Digest() ^ m.standing.digest ^ m.commandsDigest
 }
 
 // The names of the parts in Digests.
@@ -381,6 +386,7 @@ const (
 
 	directoryPart = "@directory"
 	boundPart     = "@bound"
+	commandsPart  = "@commands"
 )
 
 // Digests appends the digests of the inner machine, if it has any, that of the sessions, and those
@@ -401,6 +407,9 @@ func (m *Machine) Digests(dst []core.NamedDigest) []core.NamedDigest {
 	}
 	if m.standing.bound != nil {
 		dst = append(dst, core.NamedDigest{Name: boundPart, Digest: m.standing.digest})
+	}
+	if m.Commands() != nil {
+		dst = append(dst, core.NamedDigest{Name: commandsPart, Digest: m.commandsDigest})
 	}
 	return dst
 }

@@ -23,6 +23,9 @@ const (
 
 	magicBound          = "TLOCKSE5"
 	magicBoundDirectory = "TLOCKSE6"
+
+	magicCommands          = "TLOCKSE7"
+	magicCommandsDirectory = "TLOCKSE8"
 )
 
 // Limits of recorded results. All replicas must use the same values.
@@ -38,7 +41,8 @@ const flushBytes = 64 << 10
 // that of the inner machine.
 //
 //	0  magic     8 bytes, TLOCKSE1, TLOCKSE2 with keys, TLOCKSE3 with users, TLOCKSE4 with a
-//	             directory; TLOCKSE5 and TLOCKSE6 are the last two with a standing bound
+//	             directory; TLOCKSE5 and TLOCKSE6 are the last two with a standing bound, and
+//	             TLOCKSE7 and TLOCKSE8 are the same two with enabled commands
 //	8  sessions  uvarint, ordered by last use, each
 //	     user     uvarint length and the bytes, from TLOCKSE3 on
 //	     id       uvarint
@@ -57,8 +61,10 @@ const flushBytes = 64 << 10
 //	     command  16 bytes, the beginning of its SHA-256
 //	     failed and what follows, as above
 //	   access    from TLOCKSE3 on: access.State.Parts, each a uvarint length and the bytes
-//	   directory only in TLOCKSE4 and TLOCKSE6: directory.Directory.Parts, likewise
-//	   bound     from TLOCKSE5 on
+//	   directory only in TLOCKSE4, TLOCKSE6 and TLOCKSE8: directory.Directory.Parts, likewise
+//	   commands  from TLOCKSE7 on: uvarint length, and Commands in JSON
+//	   bounds    from TLOCKSE7 on: uvarint, 0 or 1
+//	   bound     in TLOCKSE5 and TLOCKSE6, and if bounds is 1
 //	     term     uvarint
 //	     limits   uvarint length, and what follows the kind in Bound.Append
 func (m *Machine) Snapshot() (core.Snapshot, error) {
@@ -67,7 +73,9 @@ func (m *Machine) Snapshot() (core.Snapshot, error) {
 		return nil, err
 	}
 	keys := slices.Clip(m.keys.queue)
-	return &snapshot{m.table.freeze(), keys, m.Access(), m.Directory(), m.standing, inner}, nil
+	return &snapshot{
+		m.table.freeze(), keys, m.Access(), m.Directory(), m.standing, m.Commands(), inner,
+	}, nil
 }
 
 // snapshot is a frozen session table, the keys and the snapshot of the inner machine.
@@ -77,6 +85,7 @@ type snapshot struct {
 	access   *access.State
 	machines *directory.Directory
 	standing standing
+	commands *Commands
 	core.Snapshot
 }
 
@@ -99,6 +108,10 @@ func (t *table) freeze() []session {
 // magic returns the beginning of the earliest format that holds the snapshot.
 func (s *snapshot) magic() string {
 	switch {
+	case s.commands != nil && s.machines.IsEnabled():
+		return magicCommandsDirectory
+	case s.commands != nil:
+		return magicCommands
 	case s.standing.bound != nil && s.machines.IsEnabled():
 		return magicBoundDirectory
 	case s.standing.bound != nil:
@@ -183,7 +196,7 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 			}
 		}
 	}
-	buf = s.standing.append(buf)
+	buf = s.standing.append(s.appendCommands(buf))
 	if err := flush(0); err != nil {
 		return written, err
 	}
@@ -224,6 +237,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	d := decoder{in: in}
 	t, keys := d.tables()
 	users, machines := d.access(), d.directory()
+	commands := d.commands()
 	bound, term := d.standing()
 	if d.err != nil {
 		return fmt.Errorf("restore sessions: %w: %w", core.ErrCorrupt, d.err)
@@ -238,6 +252,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.keysMu.Unlock()
 	m.access.Store(users)
 	m.directory.Store(machines)
+	m.setCommands(commands)
 	m.stand(bound, term)
 	return nil
 }
@@ -250,6 +265,7 @@ type decoder struct {
 
 	hasDirectory bool
 	hasBound     bool
+	hasCommands  bool
 }
 
 // tables reads the sessions and the keys.
@@ -257,9 +273,10 @@ func (d *decoder) tables() (table, keyTable) {
 	got := string(d.bytes(len(magic)))
 	d.hasDirectory = HasDirectory([]byte(got))
 	d.hasBound = got == magicBound || got == magicBoundDirectory
-	d.hasUsers = got == magicUsers || d.hasDirectory || d.hasBound
+	d.hasCommands = got == magicCommands || got == magicCommandsDirectory
+	d.hasUsers = got == magicUsers || d.hasDirectory || d.hasBound || d.hasCommands
 	if got != magic && got != magicKeys && !d.hasUsers {
-		d.fail("got magic %q, want %q to %q", got, magic, magicBoundDirectory)
+		d.fail("got magic %q, want %q to %q", got, magic, magicCommandsDirectory)
 	}
 	sessions, keys := d.sessions(), newKeyTable()
 	if got != magic {

@@ -71,6 +71,11 @@ func (m *Machine) applyStamped(dst []core.Result, e core.Entry) ([]core.Result, 
 			return dst, err
 		}
 		return append(dst, m.applySizeLimit(content)), nil
+	case access.OfCommands:
+		if err := m.flush(dst); err != nil { // earlier calls are judged by the earlier list
+			return dst, err
+		}
+		return append(dst, m.applyCommands(content)), nil
 	case access.OfNothing:
 		m.record(policy, stamp, &e, nil)
 		return append(dst, core.Result{}), nil
@@ -117,27 +122,33 @@ func (m *Machine) padded(list []string) []string {
 	return slices.Grow(list, len(m.staged)-len(list))[:len(m.staged)]
 }
 
-// applyStaged passes the staged commands to the inner machine.
-func (m *Machine) applyStaged() ([]core.Result, error) {
-	if len(m.users) == 0 && len(m.claims) == 0 {
-		return m.inner.Apply(m.results[:0], m.staged)
+// applyStaged returns the results of the staged commands.
+func (m *Machine) applyStaged() (results []core.Result, err error) {
+	if c := m.Commands(); c != nil {
+		results, err = m.applyEnabled(c)
+	} else {
+		results, err = m.applyRange(m.results[:0], 0, len(m.staged))
 	}
-	defer func() {
-		m.users = slices.Delete(m.users, 0, len(m.users))
-		m.claims = slices.Delete(m.claims, 0, len(m.claims))
-	}()
-	inner := m.contract.UserApplier
-	if inner == nil {
-		return m.inner.Apply(m.results[:0], m.staged)
+	m.users = slices.Delete(m.users, 0, len(m.users))
+	m.claims = slices.Delete(m.claims, 0, len(m.claims))
+	return results, err
+}
+
+// applyRange passes staged[lo:hi] to the inner machine.
+func (m *Machine) applyRange(dst []core.Result, lo, hi int) ([]core.Result, error) {
+	if lo == hi {
+		return dst, nil
+	}
+	inner, isAnonymous := m.contract.UserApplier, len(m.users) == 0 && len(m.claims) == 0
+	if inner == nil || isAnonymous {
+		return m.inner.Apply(dst, m.staged[lo:hi])
 	}
 	m.users = m.padded(m.users)
-	if len(m.claims) > 0 {
-		if inner := m.contract.ClaimsApplier; inner != nil {
-			m.claims = m.padded(m.claims)
-			return inner.ApplyWithClaims(m.results[:0], m.staged, m.users, m.claims)
-		}
+	if inner := m.contract.ClaimsApplier; inner != nil && len(m.claims) > 0 {
+		m.claims = m.padded(m.claims)
+		return inner.ApplyWithClaims(dst, m.staged[lo:hi], m.users[lo:hi], m.claims[lo:hi])
 	}
-	return inner.ApplyAs(m.results[:0], m.staged, m.users)
+	return inner.ApplyAs(dst, m.staged[lo:hi], m.users[lo:hi])
 }
 
 // mayOwn reports whether the session or the key that an entry created can belong to a user.

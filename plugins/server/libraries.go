@@ -7,7 +7,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -34,7 +33,7 @@ func (p *parts) scriptIn(r *core.Request) []byte {
 	if r.Kind == core.RequestQuery || bytes.IndexByte(r.Data, '@') < 0 { // most requests
 		return nil
 	}
-	command, ok := replicas.CommandIn(p.guard.Unstamped(r.Kind, r.Data))
+	command, ok := p.callIn(r)
 	if !ok || !machines.NeedsMembers(command) ||
 		p.cluster.Group(core.DefaultGroup).FeatureLevel < core.LevelLanguage8 {
 		return nil

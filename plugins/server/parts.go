@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/internal/space"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/commands"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
@@ -70,6 +71,7 @@ type parts struct {
 	leading  *leaderCalls
 	relay    *relay.Relay
 	machines *machines.Operations
+	enabler  *commands.Enabler
 	guard    *guard.Guard
 	issuers  *issuer.Set // nil: there are none
 

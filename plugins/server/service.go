@@ -23,6 +23,7 @@ import (
 //	Monitor.Measure      counts and traces it, if there is a monitor
 //	formingGate          refuses it while a new cluster has fewer than three voters
 //	guard.Guard          checks its user and quota
+//	Enabler.Gate         delays a command of which the leader has not learned yet
 //	route.Router         answers it if it is about the directory; else passes it on by its group, to
 //	  relay.Relay          a replica on another node, or to the local replica's
 //	  dispatcher           which passes it on by its kind, to one of
@@ -47,6 +48,9 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	p.node = n
 	p.cluster.Attach(n)
 	p.replicas.Attach(n)
+	if p.enabler, err = p.newEnabler(n); err != nil {
+		return l, err
+	}
 	p.relay = relay.New(p.relayConfig())
 	var below *route.Router
 	p.machines = machines.New(machines.Config{
@@ -54,7 +58,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Seeds: p.seeds, Router: func() core.Service { return below },
 		Webhooks: c.webhookMachines(), UnsignedRoutes: c.Development.UnsignedRoutes,
-		Libraries: p.libraries, RoomBytes: p.roomBytes,
+		Libraries: p.libraries, Commands: p.enabler.Report(), RoomBytes: p.roomBytes,
 		ReplicaBytes: func(g core.GroupID) int64 { return p.cluster.Group(g).DiskBytes },
 		Memory:       p.keeper.MemoryStatus, ReplicaMemory: p.keeper.MemoryOf,
 		GrowthBytes: p.growthBytes, Unrestored: p.notes,
@@ -66,7 +70,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Transfer: p.machines.Transfer, ScriptIn: p.scriptIn, SubmitScript: p.machines.SubmitScript,
 		LeaderIfStalled: p.keeper.LeaderIfStalled, IsUnrestored: p.isUnrestored,
 	})
-	if p.guard, err = guard.New(p.guardConfig(below)); err != nil {
+	if p.guard, err = guard.New(p.guardConfig(p.enabler.Gate(below, p.callIn))); err != nil {
 		return l, err
 	}
 	clients, program, routes := core.Service(p.guard), p.guard.Trusted(), p.guard.Routes()
@@ -154,6 +158,9 @@ func (p *parts) judge(q engine.Proposal) engine.Verdict {
 	q.Kind, q.Data = kind, data
 	if f := r.Admit(q.Level, q.Kind, q.Data); f != nil {
 		return engine.VerdictOf(f)
+	}
+	if call, _ := replicas.CommandIn(q.Kind, q.Data); len(call) > 0 && p.enabler.Delays(&q, call) {
+		return engine.Verdict{IsBusy: true}
 	}
 	return p.admitSpace(&q, r, entry)
 }

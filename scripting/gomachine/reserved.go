@@ -7,7 +7,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -23,7 +22,7 @@ func (m *machine) other(name string, isQuery bool) core.Result {
 		text, _ := json.Marshal(m.description) // has only strings and numbers
 		return core.Result{Value: value.AppendString(nil, text)}
 	}
-	if what, ok := calls.Subject(name); ok && (isQuery || name != reserved.Poll) {
+	if what, ok := luaFeature(name, isQuery); ok {
 		return script.Failed(code,
 			fmt.Sprintf("the machine %s is written in Go, and has no %s", machine, what))
 	}
@@ -31,13 +30,7 @@ func (m *machine) other(name string, isQuery bool) core.Result {
 	if m.functions[functionKey{name, !isQuery}] != nil {
 		return script.Failed(code, message+"; it is a "+kindOf(!isQuery))
 	}
-	var names []string
-	for _, f := range m.description.Functions {
-		if f.IsQuery == isQuery {
-			names = append(names, f.Name)
-		}
-	}
-	return script.Failed(code, message+"; it has: "+strings.Join(names, ", "))
+	return script.Failed(code, message+"; it has: "+strings.Join(m.names(isQuery), ", "))
 }
 
 // Describe implements core.Describer.

@@ -150,6 +150,7 @@ var arrows = []arrow{
 	part("requests", "", "core!", "persist/backup"),
 	part("seeds", "answer", "core", "persist"),
 	part("answer", "", "core!"),
+	part("commands", "answer", "core", "transport/api!"),
 	part("problems", "", "core!"),
 	part("purge", "", "core!", "core/engine"),
 	part("scrub", "", "core!", "persist/vfs"),

@@ -15,7 +15,14 @@ const (
 	callRecover = 2 // handedOver → directory.Recovery
 	callFacts   = 3 // a scope, or nothing → nodeFacts
 	callStats   = 4 // see replicas.Set.AnswerReport
+
+	callCommands = 5 // nothing → see Config.Commands
 )
+
+// AskCommands returns the result of Config.Commands at a member.
+func (o *Operations) AskCommands(ctx context.Context, to core.NodeID) ([]byte, error) {
+	return o.relay.Call(ctx, to, callCommands, nil)
+}
 
 // AskReport implements replicas.Config.AskReport.
 func (o *Operations) AskReport(ctx context.Context, to core.NodeID, data []byte) ([]byte, error) {
@@ -33,6 +40,8 @@ func (o *Operations) AnswerCall(
 		return o.replicas.AnswerReport(ctx, data)
 	case kind == callReport && json.Unmarshal(data, &g) == nil:
 		return directory.Encode(o.recoverer.report(g)), nil
+	case kind == callCommands:
+		return o.commands, nil
 	case kind == callFacts:
 		return o.inventory.answer(data)
 	case kind != callRecover || json.Unmarshal(data, &h) != nil || h.Request.Plan ||

@@ -28,6 +28,8 @@ const (
 	boundFormat = 7
 	// undoFormat is the first version whose readers know a state with the guard of an undo.
 	undoFormat = 8
+	// commandsFormat is the first version whose readers know a state with enabled commands.
+	commandsFormat = 10
 )
 
 // codeBackup is the code of the failure that ends a backup. The client can begin another.
@@ -212,6 +214,7 @@ func (s *stream) run() {
 type bounded interface {
 	WithoutBound() core.Snapshot
 	WithoutUndo() core.Snapshot
+	WithoutCommands() core.Snapshot
 }
 
 // Save writes the current state of a group. format is the newest version that the reader knows.
@@ -238,6 +241,9 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	}
 	if s, ok := snapshot.(bounded); ok && format < undoFormat {
 		snapshot = s.WithoutUndo()
+	}
+	if s, ok := snapshot.(bounded); ok && format < commandsFormat {
+		snapshot = s.WithoutCommands()
 	}
 	if format >= 2 && status.History != nil {
 		m.History = *status.History

@@ -1,0 +1,29 @@
+package server
+
+import (
+	"context"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/node"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/commands"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+)
+
+// newEnabler returns the part that enables the commands of a machine in Go.
+func (p *parts) newEnabler(n *node.Node) (*commands.Enabler, error) {
+	c := &p.config
+	return commands.New(commands.Config{
+		Node: c.ID, Machine: c.Machine.Name, Lister: p.replicas.Default().Contract().CommandLister,
+		Log: c.Log, Service: n, Applied: n.Commands(),
+		Group: func() core.GroupStatus { return p.cluster.Group(core.DefaultGroup) },
+		Ask: func(ctx context.Context, id core.NodeID) ([]byte, error) {
+			return p.machines.AskCommands(ctx, id) // which needs the enabler
+		},
+	})
+}
+
+// callIn returns the machine's command in a request that has passed the guard, and whether there is
+// one.
+func (p *parts) callIn(r *core.Request) ([]byte, bool) {
+	return replicas.CommandIn(p.guard.Unstamped(r.Kind, r.Data))
+}

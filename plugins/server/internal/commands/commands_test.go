@@ -1,0 +1,116 @@
+package commands
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/session"
+)
+
+// pollOf returns a poll in which node 1 leads. Each member is a word: the letters of its commands,
+// "-" if it is down, or "?" if it is alive and has not answered. A learner begins with "~".
+func pollOf(text string) (p poll) {
+	for i, word := range strings.Fields(text) {
+		names, isLearner := strings.CutPrefix(word, "~")
+		m := member{id: core.NodeID(i + 1), isVoter: !isLearner, isLeader: i == 0, isAlive: names != "-"}
+		if names != "-" && names != "?" {
+			m.report = &report{true, strings.Split(names, "")}
+		}
+		p = append(p, m)
+	}
+	return p
+}
+
+func TestDecisions(t *testing.T) {
+	waiting := session.Commands{
+		Number: 1, Enabled: []string{"a"}, Waiting: map[string][]core.NodeID{"b": {3}},
+	}
+	enabled := session.Commands{Number: 1, Enabled: []string{"a", "b"}}
+	for name, c := range map[string]struct {
+		before     session.Commands
+		poll, want string
+	}{
+		"founding":                        {session.Commands{}, "ab ab ab", "[a b] map[]"},
+		"founding without a voter":        {session.Commands{}, "ab ab -", "[a b] map[]"},
+		"founding with two versions":      {session.Commands{}, "ab a -", "[a] map[b:[2]]"},
+		"first node upgraded":             {waiting, "a ab a", "[a] map[b:[1 3]]"},
+		"last node down":                  {waiting, "ab ab -", "[a] map[b:[3]]"},
+		"only upgraded node down":         {waiting, "a - a", "[a] map[b:[1 2 3]]"},
+		"upgrade given up":                {waiting, "a a a", "[a] map[]"},
+		"running learner not upgraded":    {waiting, "ab ab ab ~a", "[a] map[b:[4]]"},
+		"learner down":                    {waiting, "ab ab ab ~-", "[a b] map[]"},
+		"voters down":                     {enabled, "ab - -", "[a b] map[]"},
+		"follower taken back":             {enabled, "ab ab a", "[a b] map[]"},
+		"learner taken back":              {enabled, "ab ab - ~a", "[a b] map[]"},
+		"leader taken back":               {enabled, "a ab ab", "[a] map[b:[1]]"},
+		"needed voter taken back":         {enabled, "ab - a", "[a] map[b:[2 3]]"},
+		"half of the voters taken back":   {enabled, "ab ab a a", "[a] map[b:[3 4]]"},
+		"command removed from all voters": {enabled, "a a a", "[a] map[]"},
+	} {
+		next := pollOf(c.poll).decide(c.before)
+		got := fmt.Sprintf("%v %v", next.Enabled, next.Waiting)
+		if got != c.want || next.Number != c.before.Number+1 {
+			t.Errorf("%s: got %s as number %d, want %s", name, got, next.Number, c.want)
+		}
+	}
+}
+
+func TestFirstListNeedsAMajorityAndAllLivingVoters(t *testing.T) {
+	for text, want := range map[string]bool{
+		"a": true, "a a -": true, "a a a ~?": true, "a a ?": false, "a - - ~a ~a": false,
+	} {
+		if got := pollOf(text).isComplete(); got != want {
+			t.Errorf("%s: got %t, want %t", text, got, want)
+		}
+	}
+}
+
+// letters is a machine whose calls are their own names.
+type letters []string
+
+func (l letters) Commands() []string           { return l }
+func (letters) CommandName(call []byte) string { return string(call) }
+
+func TestLeaderDelaysCallsThatMightStopIt(t *testing.T) {
+	var applied *session.Commands
+	e, err := New(Config{Lister: letters{"a"}, Applied: func() *session.Commands { return applied }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	e.settled.Store(1)
+	list := &session.Commands{Number: 1, Enabled: []string{"a", "b"}}
+	for name, c := range map[string]struct {
+		applied *session.Commands
+		level   core.FeatureLevel
+		term    core.Term
+		want    string
+	}{
+		"below the level":           {nil, core.FeatureLevel8, 2, ""},
+		"before the first list":     {nil, core.LevelCommands, 2, "abc"},
+		"beside an unlisted member": {nil, core.LevelCommands, 1, ""},
+		"with entries to apply":     {list, core.LevelCommands, 2, "bc"},
+		"up to date":                {list, core.LevelCommands, 1, "b"},
+	} {
+		applied = c.applied
+		q, got := engine.Proposal{Group: core.DefaultGroup, Level: c.level, Term: c.term}, ""
+		for _, call := range []string{"a", "b", "c"} {
+			if e.Delays(&q, []byte(call)) {
+				got += call
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: delays %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestInvalidNamesAreRefused(t *testing.T) {
+	for _, name := range []string{"", "\xff", strings.Repeat("n", maxReportBytes)} {
+		if _, err := New(Config{Lister: letters{name}}); err == nil {
+			t.Errorf("%.9q was accepted", name)
+		}
+	}
+}

@@ -1,0 +1,129 @@
+package commands
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
+)
+
+// report is what a member says of its binary. Nodes send it to each other in JSON.
+type report struct {
+	IsListed bool     `json:"listed"`             // the machine is a core.CommandLister
+	Names    []string `json:"commands,omitempty"` // sorted
+}
+
+// member is what a leader has learned of a member in one round of questions.
+type member struct {
+	id       core.NodeID
+	isVoter  bool
+	isLeader bool
+	isAlive  bool    // it answers Raft's messages
+	report   *report // nil: it has not answered
+}
+
+// poll is the result of a round of questions, sorted by id.
+type poll []member
+
+// tally is what a poll says of one command.
+type tally struct {
+	voters, votersWith, votersWithout int
+
+	isReported, leaderLacks bool
+
+	lacking []core.NodeID // members that have answered without the command
+	silent  []core.NodeID // voters that have not answered
+}
+
+func (p poll) tally(name string) (t tally) {
+	for _, m := range p {
+		has := false
+		if m.report != nil {
+			_, has = slices.BinarySearch(m.report.Names, name)
+		}
+		lacks := m.report != nil && !has
+		t.isReported = t.isReported || has
+		if lacks {
+			t.lacking, t.leaderLacks = append(t.lacking, m.id), t.leaderLacks || m.isLeader
+		}
+		if !m.isVoter {
+			continue
+		}
+		switch t.voters++; {
+		case has:
+			t.votersWith++
+		case lacks:
+			t.votersWithout++
+		default:
+			t.silent = append(t.silent, m.id)
+		}
+	}
+	return t
+}
+
+// staysEnabled reports whether the cluster can go on running an enabled command. A call stops each
+// node that lacks the command, so these must include neither the leader nor a voter that the
+// majority needs.
+func (t tally) staysEnabled() bool {
+	isMajoritySafe := t.votersWithout == 0 || t.votersWith > t.voters/2
+	return isMajoritySafe && !t.leaderLacks
+}
+
+// isComplete reports whether a poll can decide the first commands of a cluster. A voter that is
+// down must not keep a cluster from serving, so it has no say.
+func (p poll) isComplete() bool {
+	voters, answers := 0, 0
+	for _, m := range p {
+		switch {
+		case !m.isVoter:
+		case m.report != nil:
+			voters, answers = voters+1, answers+1
+		case m.isAlive:
+			return false
+		default:
+			voters++
+		}
+	}
+	return answers > voters/2
+}
+
+// hasUnlisted reports whether the machine of a member does not list its commands.
+func (p poll) hasUnlisted() bool {
+	return slices.ContainsFunc(p, func(m member) bool { return m.report != nil && !m.report.IsListed })
+}
+
+// decide returns the commands that follow before, which has the number zero in a cluster that has
+// none yet.
+func (p poll) decide(before session.Commands) session.Commands {
+	names := slices.AppendSeq(slices.Clone(before.Enabled), maps.Keys(before.Waiting))
+	for _, m := range p {
+		if m.report != nil {
+			names = append(names, m.report.Names...)
+		}
+	}
+	slices.Sort(names)
+	next := session.Commands{
+		Number: before.Number + 1, Machine: before.Machine, Waiting: map[string][]core.NodeID{},
+	}
+	for _, name := range slices.Compact(names) {
+		t := p.tally(name)
+		if before.Number == 0 {
+			t.silent = nil // see isComplete
+		}
+		missing := slices.Sorted(slices.Values(slices.Concat(t.lacking, t.silent)))
+		isKept := before.IsEnabled(name) && t.staysEnabled()
+		switch {
+		case isKept, len(missing) == 0:
+			next.Enabled = append(next.Enabled, name)
+		case t.isReported, len(t.silent) > 0:
+			next.Waiting[name] = missing
+		}
+	}
+	return next
+}
+
+// isSame reports whether a and b give every call the same result.
+func isSame(a, b session.Commands) bool {
+	return slices.Equal(a.Enabled, b.Enabled) && maps.EqualFunc(a.Waiting, b.Waiting, slices.Equal)
+}
