@@ -39,6 +39,7 @@ func Parts() []whole.Part {
 		libraries(),
 		libraryMoves(),
 		replays(),
+		goUpgrades(),
 		timeZones(),
 
 		web(),
