@@ -34,6 +34,17 @@ func Example() {
 	// hello <nil>
 }
 
+// ExampleStart runs one of three nodes, with the default addresses and data directory.
+func ExampleStart() {
+	ctx := context.Background()
+	node, err := server.Start(ctx, server.Config{ID: 1, Peers: []server.Peer{{ID: 2}, {ID: 3}}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+	fmt.Println(node.Call(ctx, "incr", "visits"))
+}
+
 // Example_onLeader runs a job on the node that leads, for as long as it does.
 func Example_onLeader() {
 	dir, err := os.MkdirTemp("", "")

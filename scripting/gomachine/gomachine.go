@@ -11,7 +11,9 @@
 //
 // The machine has no events, timers, collections, batches or waiting, and refuses such requests.
 //
-// Read next: docs/clients/go.md, which also lists the rules for arguments and results.
+// A new version may add commands; see core.CommandLister.
+//
+// Read next: docs/plugins/embedding.md. docs/clients/go.md has the rules for arguments and results.
 package gomachine
 
 import (

@@ -69,7 +69,8 @@ func (s Surface) problemOf(p *Package) string {
 	case isUnlisted:
 		return ""
 	case !isListed:
-		return "new public package; move it below an internal folder, or list it in docs/clients/go.md"
+		return "new public package; move it below an internal folder, or list it in " +
+			"docs/plugins/embedding.md"
 	case p.saysNotForUsers():
 		return "listed, but its comment says " + notForUsers
 	case len(examples) == 0:

@@ -17,9 +17,9 @@ var compileOnly = []string{
 	"transport/link/linktest",   // needs a *testing.T
 }
 
-// TestPublicPackagesMatchTheList checks the module against docs/clients/go.md#packages.
+// TestPublicPackagesMatchTheList checks the module against docs/plugins/embedding.md#packages.
 func TestPublicPackagesMatchTheList(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs", "clients", "go.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "plugins", "embedding.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

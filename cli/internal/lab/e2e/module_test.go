@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -29,6 +30,21 @@ func TestGoGuideWorksWithAClone(t *testing.T) {
 		fmt.Sprintf("%s >output &\nhead -n %d output\n", program, strings.Count(want, "\n"))
 	if got := outsideTheClone(t, address, script); !strings.HasSuffix(got, "\n"+want) {
 		t.Errorf("got\n%s\nwant it to end with\n%s", got, want)
+	}
+}
+
+// TestEmbeddingGuideWorks types the commands that build, bootstrap, upgrade and restore a program.
+func TestEmbeddingGuideWorks(t *testing.T) {
+	address := ownAddress()
+	hosts := address[:strings.LastIndex(address, ".")+1]
+	page := strings.ReplaceAll(readPage(t, "plugins/embedding.md"), "127.0.0.", hosts)
+	_, upgrade, _ := strings.Cut(page, "### Add a command")
+	line := strings.TrimSpace(examplesOf(upgrade, "go")[0])
+	edit := fmt.Sprintf("sed -i '/Commands: map/a %s' main.go\n", line)
+	steps := slices.Insert(examplesOf(page, "sh"), 2, edit)
+	got := outsideTheClone(t, address, "unset RAFT_BIND\n"+lineByLine(strings.Join(steps, "")))
+	if !strings.Contains(got, "visitor 1.") || !strings.HasSuffix(got, "You are visitor 12.\n") {
+		t.Errorf("got\n%s\nwant visitor 1 at first, and visitor 12 in the end", got)
 	}
 }
 
