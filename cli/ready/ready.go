@@ -191,6 +191,10 @@ func probe(ctx context.Context, o Options) (err error) {
 		return exit.Mark(err, exit.ErrUsage)
 	}
 	response, err := transport.RoundTrip(request)
+	if err != nil && strings.Contains(err.Error(), "malformed HTTP") { // net/http has no type for it
+		return exit.Mark(fmt.Errorf("%s answers, but not in HTTP: ready needs the address of a server "+
+			"that runs the API http; see --api", o.Address), client.ErrUnavailable)
+	}
 	if err != nil {
 		return exit.Mark(fmt.Errorf("%s does not answer: %w", url, err), client.ErrUnavailable)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/plugins/server"
 	_ "github.com/tidelock-raft/tidelock/plugins/standard"
 	"github.com/tidelock-raft/tidelock/transport/secure/securetest"
 )
@@ -51,6 +52,18 @@ func TestExitCodeSaysWhetherTheServerIsReady(t *testing.T) {
 	expect(t, exit.Unavailable, "does not answer", serve(t, 0, ""))
 	expect(t, exit.Usage, "is not host:port", "localhost")
 	expect(t, exit.Usage, "wrong number", "a", "b")
+}
+
+func TestNodeWithoutHTTPIsToldApart(t *testing.T) {
+	n, err := server.Start(t.Context(), server.Config{
+		ID: 1, Dir: t.TempDir(), Listen: "127.0.0.1:0", APIListen: "127.0.0.1:0",
+		APIs: []server.Plugin{{Name: "native"}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	expect(t, exit.Unavailable, "that runs the API http", n.Addr())
 }
 
 func TestLiveServerNeedNotBeReady(t *testing.T) {
