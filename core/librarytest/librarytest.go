@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Subject is a library to be checked.
@@ -91,7 +92,7 @@ func (s Subject) Verify(c Check) error {
 		err = c.run(s, calls)
 	}
 	if err != nil && !errors.Is(err, ErrNotApplicable) {
-		return fmt.Errorf("%w\nthe rule: %s", err, c.Rule)
+		return fmt.Errorf("%w\nthe rule: %s", quote.Brief(err), c.Rule)
 	}
 	return err
 }

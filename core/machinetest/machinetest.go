@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Subject is a machine to be checked.
@@ -103,7 +104,7 @@ func (s Subject) Verify(c Check) error {
 		err = errors.Join(err, m.Close())
 	}
 	if err != nil && !errors.Is(err, ErrNotApplicable) {
-		return fmt.Errorf("broken rule: %s\n%w", c.Rule, err)
+		return fmt.Errorf("broken rule: %s\n%w", c.Rule, quote.Brief(err))
 	}
 	return err
 }
@@ -248,7 +249,7 @@ func equal(a, b core.Result) bool {
 
 func show(r core.Result) string {
 	if r.Failure != nil {
-		return r.Failure.Error()
+		return fmt.Sprintf("%.200s", r.Failure.Error())
 	}
 	return fmt.Sprintf("%.60q", r.Value)
 }

@@ -220,6 +220,14 @@ func TestEveryCheckSeesItsFlaw(t *testing.T) {
 	}
 }
 
+func TestLongErrorOfAMachineIsCut(t *testing.T) {
+	s, long := subject(""), errors.New(strings.Repeat(`\x00`, 4000))
+	s.Open = func() (core.StateMachine, error) { return nil, long }
+	if err := s.Verify(machinetest.Checks()[0]); !errors.Is(err, long) || len(err.Error()) > 2300 {
+		t.Errorf("got %d bytes, %.100v, want the error in brief", len(err.Error()), err)
+	}
+}
+
 // bare offers nothing that is optional.
 type bare struct{ core.StateMachine }
 

@@ -97,8 +97,8 @@ func (h *history) allows(s core.Store, acknowledged int) (updates int, err error
 	if n := slices.Index(h.states, got); n >= 0 {
 		loss = fmt.Sprintf("the state after update %d", n)
 	}
-	return 0, fmt.Errorf("%d batches (%d updates) were acknowledged; the store holds %s:\n%s\n"+
-		"want\n%s", acknowledged, lo, loss, got, h.states[lo])
+	return 0, fmt.Errorf("%d batches (%d updates) were acknowledged; the store holds %s; %s",
+		acknowledged, lo, loss, difference(got, h.states[lo]))
 }
 
 // play writes the history until a Write fails, and returns the number of acknowledged batches.

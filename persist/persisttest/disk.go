@@ -188,7 +188,7 @@ func (b *bench) rot(h *history, n int, isOpen bool) (where string, err error) {
 	}
 	all := h.states[len(h.states)-1]
 	if got != all && (isOpen || !b.lacksOnlyCovered(h, fresh.store)) {
-		err = fmt.Errorf("without an error the store holds\n%s\nwant\n%s", got, all)
+		err = fmt.Errorf("without an error the store holds other data; %s", difference(got, all))
 	}
 	return where, err
 }

@@ -76,8 +76,8 @@ func (l *life) identify(end *countdown) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the store holds\n%s\nwant\n%s\nor the same with some of the %d updates "+
-		"that were being written", got, l.may[0].describe(), len(l.may)-1)
+	return fmt.Errorf("the store holds neither what was acknowledged, nor that with some of the %d "+
+		"updates that were being written; %s", len(l.may)-1, difference(got, l.may[0].describe()))
 }
 
 // writeUntil writes batches until one fails, or a limited number of them.

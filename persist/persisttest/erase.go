@@ -193,13 +193,13 @@ func checkErase(b *bench) error {
 			if err == nil {
 				err = b.eraseBeside(n%2*20, func() error {
 					vote := core.Update{Group: 1, Hard: core.HardState{Term: l.model[1].hard.Term + 1}}
-					return cmp.Or(b.matches(l.model), b.writeAll(l, vote))
+					return cmp.Or(b.holds(l.model), b.writeAll(l, vote))
 				})
 			}
 			if err == nil {
 				isPlain, err = l.search(b)
 			}
-			if err = cmp.Or(err, b.matches(l.model)); err != nil {
+			if err = cmp.Or(err, b.holds(l.model)); err != nil {
 				return fmt.Errorf("round %d: %w", n, err)
 			}
 		}

@@ -94,7 +94,7 @@ func (b *bench) waitsForRoom(h *history, seed uint64, full *fillingDisk) error {
 func (b *bench) isUnchanged(before string) error {
 	got, err := describe(b.store)
 	if err == nil && got != before {
-		err = fmt.Errorf("nothing may be written, but the store holds\n%s\nwant\n%s", got, before)
+		err = fmt.Errorf("nothing may be written, but the store has changed; %s", difference(got, before))
 	}
 	return err
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -71,30 +70,15 @@ func (b *bench) writeEach(
 
 // keeps compares the store with a large model, and again after a restart.
 func (b *bench) keeps(m model) error {
-	if err := b.matches(m); err != nil || b.Volatile {
+	if err := b.holds(m); err != nil || b.Volatile {
 		return err
 	}
 	err := b.restart()
 	if err == nil {
-		err = b.matches(m)
+		err = b.holds(m)
 	}
 	if err != nil {
 		return fmt.Errorf("after a restart: %w", err)
-	}
-	return nil
-}
-
-// matches is holds, but reports only the first difference.
-func (b *bench) matches(m model) error {
-	text, err := describe(b.store)
-	if err != nil {
-		return err
-	}
-	got, wanted := strings.Split(text+"no more", "\n"), strings.Split(m.describe()+"no more", "\n")
-	for i := range min(len(got), len(wanted)) {
-		if got[i] != wanted[i] {
-			return fmt.Errorf("with %d groups, the store holds\n%s\nwant\n%s", len(m), got[i], wanted[i])
-		}
 	}
 	return nil
 }
@@ -226,7 +210,7 @@ func dropThenCutPower(b *bench) error {
 			err = b.reopen(b.disk.Crash())
 		}
 		if err == nil {
-			err = b.matches(m)
+			err = b.holds(m)
 		}
 		if err != nil {
 			return fmt.Errorf("drop a group and cut the power: %w", err)

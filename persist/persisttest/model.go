@@ -71,7 +71,7 @@ func (m model) describe() string {
 		st := core.State{Hard: g.hard, Start: g.start, Last: g.last(), Snapshot: g.snapshot}
 		describeState(&b, id, &st)
 		for _, e := range g.entries {
-			describeEntry(&b, e)
+			describeEntry(&b, id, e)
 		}
 	}
 	return b.String()
@@ -81,17 +81,17 @@ func (m model) describe() string {
 // some.
 func describeState(b *strings.Builder, id core.GroupID, st *core.State) {
 	encoded, _ := st.Snapshot.AppendBinary(nil) // the error is always nil
-	fmt.Fprintf(b, "%d: %+v %v\n  %x\n", id, *st, st.Snapshot.Membership, encoded)
+	fmt.Fprintf(b, "group %d: %+v %v, encoded %x\n", id, *st, st.Snapshot.Membership, encoded)
 }
 
 // maxPrintedBytes is the longest Data that a description has in full.
 const maxPrintedBytes = 1 << 10
 
-func describeEntry(b *strings.Builder, e core.Entry) {
+func describeEntry(b *strings.Builder, id core.GroupID, e core.Entry) {
 	if n := len(e.Data); n > maxPrintedBytes {
 		e.Data = fmt.Appendf(nil, "%d bytes with SHA-256 %x", n, sha256.Sum256(e.Data))
 	}
-	fmt.Fprintf(b, "  %v %v %d %q\n", e.Position, e.Kind, e.Time, e.Data)
+	fmt.Fprintf(b, "group %d, entry %v: %v %d %q\n", id, e.Position, e.Kind, e.Time, e.Data)
 }
 
 // describe prints all data of a store in the format of model.describe.
@@ -115,7 +115,7 @@ func describe(s core.Store) (string, error) {
 			return "", fmt.Errorf("entries of group %d: %w", id, err)
 		}
 		for _, e := range entries {
-			describeEntry(&b, e)
+			describeEntry(&b, id, e)
 			if term, err := s.Term(id, e.Index); err != nil || term != e.Term {
 				return "", mismatch(err, "term of entry %d of group %d: got %d, want %d",
 					e.Index, id, term, e.Term)

@@ -24,6 +24,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -100,7 +101,7 @@ func Checks() []Check {
 		eraseRules)
 	for _, r := range all {
 		list = append(list, Check{Name: r.name, Rule: r.rule, Run: func(s Subject) error {
-			return withBench(s, r.check)
+			return quote.Brief(withBench(s, r.check))
 		}})
 	}
 	return list
@@ -188,7 +189,7 @@ func (b *bench) holds(want model) error {
 		return err
 	}
 	if w := want.describe(); got != w {
-		return fmt.Errorf("the store holds\n%s\nwant\n%s", got, w)
+		return fmt.Errorf("the store holds other data; %s", difference(got, w))
 	}
 	return nil
 }

@@ -29,6 +29,10 @@ func fails(t *testing.T, checks []persisttest.Check, name string, s persisttest.
 			if errors.Is(err, persisttest.ErrNotApplicable) {
 				t.Fatalf("%s: %v", name, err)
 			}
+			if err != nil && len(err.Error()) > 1000 {
+				t.Errorf("%s: got a message of %d bytes, want at most 1000: %.1000v", name,
+					len(err.Error()), err)
+			}
 			return err != nil
 		}
 	}

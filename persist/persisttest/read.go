@@ -156,7 +156,7 @@ func checkDataStays(b *bench) error {
 	}
 	for i, e := range entries(1, 4, 11) {
 		if !bytes.Equal(got[i].Data, e.Data) {
-			return fmt.Errorf("entry %d read before the log was rewritten: is now %q, was %q",
+			return fmt.Errorf("entry %d read before the log was rewritten: is now %.40q, was %.40q",
 				e.Index, got[i].Data, e.Data)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -35,9 +36,9 @@ func SnapshotChecks(k Keeper) []Check {
 	var list []Check
 	for _, r := range snapshotRules {
 		list = append(list, Check{Name: r.name, Rule: r.rule, Run: func(Subject) error {
-			return withBench(Subject{Open: noStore}, func(b *bench) error {
+			return quote.Brief(withBench(Subject{Open: noStore}, func(b *bench) error {
 				return r.check(&snapshotBench{Keeper: k, bench: b})
-			})
+			}))
 		}})
 	}
 	return list

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -133,7 +134,7 @@ func (s Suite) Verify(c Check) error {
 		return reason
 	}
 	if err != nil && !errors.Is(err, ErrNotApplicable) {
-		return fmt.Errorf("broken rule: %s\n%w", c.Rule, err)
+		return fmt.Errorf("broken rule: %s\n%w", c.Rule, quote.Brief(err))
 	}
 	return err
 }

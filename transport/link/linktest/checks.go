@@ -77,7 +77,7 @@ func badCertificates(t *testing.T, open Open) {
 				}
 			}
 			if said := awaitClose(t, conn); c.files.Enabled() && len(said) > 0 {
-				t.Errorf("received %q", said)
+				t.Errorf("received %.100q", said)
 			}
 			n.logged(t, c.why)
 			n.nothingDelivered(t)
