@@ -341,7 +341,8 @@ var findings = [...]string{
 
 	engine.ReplayDiffers: "this machine is not served: its replay gives another state than the run " +
 		"before it. A library, a machine in Go or the release has probably changed. Start the previous " +
-		"binary, or accept the new state with tidelock accept-replay",
+		"binary, or accept the new state with tidelock accept-replay: the data stays, but " +
+		"acknowledged writes may come out differently",
 	engine.OwnDigestDiffers: "the replay gives another digest than the run before it: the machine " +
 		"has changed its digest, or what its commands do",
 }

@@ -29,7 +29,7 @@ func New(s program.Streams) *cli.Command {
 			"run before it, as after a change of a library. The previous binary serves the previous\n" +
 			"state again. To keep the new binary, run this command on each stopped node.\n\n" +
 			"The command discards the digests of the earlier run, so the next start serves what\n" +
-			"its replay gives. Acknowledged writes may be missing from that state, or differ.\n" +
+			"its replay gives. The data stays, but acknowledged writes may come out differently.\n" +
 			"Copy the data directory first: the next snapshot makes the change permanent.\n\n" +
 			"  tidelock accept-replay data/node1\n" +
 			"  tidelock accept-replay data/node1 --on-machine orders",

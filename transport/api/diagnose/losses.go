@@ -329,7 +329,7 @@ func (a adviser) emptying(c *Condition, id core.NodeID) (_ Remedy, ok bool) {
 		a.finding.saw("node %d may have the only copy of %s", id, machineNames(dependent))
 	}
 	loses := Loss{append([]string{core.DefaultMachine}, all...), []core.NodeID{id}}
-	return Remedy{c, &loses, []Step{v.startEmpty(id)}}, true
+	return Remedy{If: c, Loses: &loses, Steps: []Step{v.startEmpty(id)}}, true
 }
 
 // adviseToRemove adds the remedy for a member that will never run again.

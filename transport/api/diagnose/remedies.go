@@ -17,6 +17,9 @@ type Remedy struct {
 	If    *Condition `json:"if,omitempty"`    // nil: it always applies
 	Loses *Loss      `json:"loses,omitempty"` // nil: it gives up no data
 	Steps []Step     `json:"steps"`           // in order; at least one
+
+	// KeepsData limits Loses: the data stays, but acknowledged writes may come out differently.
+	KeepsData bool `json:"keeps_data,omitempty"`
 }
 
 // Condition is a fact that only the operator can know.
@@ -192,7 +195,7 @@ func (f *Finding) adviseIf(c *Condition, steps ...Step) { f.Advise(Remedy{If: c,
 
 // adviseLoss adds a remedy that gives up data.
 func (f *Finding) adviseLoss(c *Condition, loses Loss, steps ...Step) {
-	f.Advise(Remedy{c, &loses, steps})
+	f.Advise(Remedy{If: c, Loses: &loses, Steps: steps})
 }
 
 // Advise adds a remedy, and its text to Next, unless the finding has it.
@@ -207,6 +210,9 @@ func (f *Finding) Advise(r Remedy) {
 func (r Remedy) lines() (list []string) {
 	lead := ""
 	switch {
+	case r.KeepsData && r.If != nil:
+		list, lead = []string{"only if " + r.If.Text + "; the data stays, but acknowledged writes " +
+			"may come out differently:"}, "  "
 	case r.Loses != nil && r.If != nil:
 		list, lead = []string{"only if " + r.If.Text + "; this gives up " + r.Loses.text() + ":"}, "  "
 	case r.Loses != nil:

@@ -61,8 +61,10 @@ func replayDiffers(v *View) []Finding {
 		accept := run("tidelock accept-replay DIR --on-machine %s", core.DefaultMachine).at(r.ID)
 		steps = append(steps, stop(r.ID), copyData(r.ID), accept, start(r.ID))
 	}
-	f.adviseLoss(when(ifChosen, f.Nodes, "you want all nodes to run the new binary, although it may "+
-		"drop or alter acknowledged writes"), Loss{Machines: []string{core.DefaultMachine}}, steps...)
+	f.Advise(Remedy{
+		If:    when(ifChosen, f.Nodes, "you want all nodes to run the new binary"),
+		Loses: &Loss{Machines: []string{core.DefaultMachine}}, KeepsData: true, Steps: steps,
+	})
 	return []Finding{f}
 }
 

@@ -8,6 +8,18 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+func TestAcceptedReplayKeepsTheData(t *testing.T) {
+	w := healthyNodes()
+	groupOf(&w[1]).Replay = &core.ReplayStatus{State: core.ReplayDiffers, Index: 40}
+	f := replayDiffers(NewView(w))[0]
+	f.onMachine("shop")
+	next, accept := strings.Join(f.Next, "\n"), f.Remedies[len(f.Remedies)-1]
+	if !strings.Contains(next, "the data stays, but acknowledged writes may come out differently") ||
+		strings.Contains(next, "all data") || !accept.KeepsData || accept.Loses == nil {
+		t.Errorf("got %+v with the text\n%s", accept, next)
+	}
+}
+
 func TestReplayIsTheOnlyCauseOfALackOfLeaders(t *testing.T) {
 	for _, c := range []struct{ state, want, advice string }{
 		{core.ReplayDiffers, "replay_differs error [1 2 3]", "accept-replay DIR --on-machine default"},

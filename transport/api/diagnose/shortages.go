@@ -23,7 +23,7 @@ func (a adviser) adviseOnMachines(all []shortage) {
 	f.Evidence = append(f.Evidence, own.Evidence...)
 	for _, r := range own.Remedies {
 		if loses.Machines != nil && isRecovery(r) {
-			r = Remedy{disksLost(loses.Nodes...), &loses, []Step{
+			r = Remedy{If: disksLost(loses.Nodes...), Loses: &loses, Steps: []Step{
 				run("raft-client cluster recover --on-machine %s --plan", patternFor(loses.Machines)).
 					as(actPlan),
 			}}
