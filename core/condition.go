@@ -1,5 +1,7 @@
 package core
 
+import "fmt"
+
 // DiskStatus describes the disk of a node's log. Times include waiting for a processor.
 type DiskStatus struct {
 	State     string `json:"state"`      // ok, hung (a write does not return) or full
@@ -109,15 +111,44 @@ type ScriptStatus struct {
 	Local string `json:"local"`
 }
 
-// LongCommand describes an entry whose execution delayed all later ones.
+// LongCommand describes an entry whose execution delayed all later ones, or such a query.
 type LongCommand struct {
 	Index    Index  `json:"index"`
-	Function string `json:"function"`
+	Function string `json:"function"` // empty: unknown
 	User     string `json:"user,omitempty"`
-	Language uint32 `json:"language"` // the version of the language that the script ran in
+	Language uint32 `json:"language"` // the version of the language that the script ran in; 0: Go
 	MS       int64  `json:"ms"`       // lower bound of its running time
 	Running  bool   `json:"running,omitempty"`
 	AgoMS    int64  `json:"ago_ms,omitempty"` // time since it ended
+
+	Last  Index `json:"last,omitempty"`  // the entry is one of Index to Last; zero: it is Index
+	Query bool  `json:"query,omitempty"` // it is a query, and has no Index
+}
+
+// Subject names the command for people, with its user.
+func (c LongCommand) Subject() string {
+	kind := "command"
+	if c.Query {
+		kind = "query"
+	}
+	switch {
+	case c.Function == "":
+		return "a " + kind
+	case c.User == "":
+		return fmt.Sprintf("the %s %q", kind, c.Function)
+	}
+	return fmt.Sprintf("the %s %q of user %q", kind, c.Function, c.User)
+}
+
+// Place says for people where the log has the command.
+func (c LongCommand) Place() string {
+	switch {
+	case c.Query:
+		return "a read"
+	case c.Last > c.Index:
+		return fmt.Sprintf("one of the entries %d to %d", c.Index, c.Last)
+	}
+	return fmt.Sprintf("entry %d", c.Index)
 }
 
 // LostKeysStatus counts the tables that one source location of a script has encoded without some of

@@ -4,8 +4,12 @@ import "io"
 
 // StateMachine is what a group replicates: a deterministic machine that executes commands.
 //
+// The state is rebuilt at every start: the node opens a new machine, restores the newest snapshot
+// if there is one, and applies the later entries again. So a new machine must be in its initial
+// state, and keep none in files or in a database, where those entries would take effect twice.
+//
 // Apply, Query, Snapshot and Restore are called from one goroutine at a time. WriteTo of a Snapshot
-// may run in parallel with them.
+// may run in parallel with them. None may call the node, which would wait for it for ever.
 type StateMachine interface {
 	// Apply executes entries of kind EntryCommand in index order, and appends one Result for each
 	// to dst. There are gaps between the indexes, because other kinds are left out. A command that

@@ -13,6 +13,9 @@ import (
 )
 
 // Env is what a plugin gets from its node. Inbox and Verifier are only set for transports.
+//
+// A machine must keep no state in Dir, because its state is rebuilt at every start; see
+// core.StateMachine. A node that starts warns of files that a machine has left, and deletes none.
 type Env struct {
 	Node    core.NodeID
 	Cluster core.ClusterID

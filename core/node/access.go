@@ -21,6 +21,14 @@ func (n *Node) Commands() func() *session.Commands {
 	return m.(*session.Machine).Commands
 }
 
+// Lingering is session.Machine.Lingering for the machine of a group.
+func (n *Node) Lingering(g core.GroupID) session.Call {
+	if m, ok := n.handler.states.Load(g); ok {
+		return m.(*session.Machine).Lingering()
+	}
+	return session.Call{}
+}
+
 // Access is Node.Access.
 func (h *Handler) Access(g core.GroupID) func() *access.State {
 	if m, ok := h.states.Load(g); ok {

@@ -24,6 +24,11 @@ type Contract struct {
 	LargeReplier  LargeReplier
 	CommandLister core.CommandLister
 
+	// Executor names the command that Apply runs, so that a node can report one that is slow. The
+	// index is zero while none runs. Executing may be called from any goroutine.
+	Executor interface {
+		Executing() (index core.Index, function, user string)
+	}
 	// LongQuerier is a Reader with queries that may run for many seconds. No other query waits behind
 	// those. IsLongQuery may be called from any goroutine.
 	LongQuerier interface{ IsLongQuery(query []byte) bool }
@@ -198,6 +203,7 @@ func ContractOf(m core.StateMachine) *Contract {
 	resolve(m, &c.ClaimsApplier)
 	resolve(m, &c.LargeReplier)
 	resolve(m, &c.CommandLister)
+	resolve(m, &c.Executor)
 	resolve(m, &c.LongQuerier)
 	resolve(m, &c.Leveled)
 	resolve(m, &c.Readier)

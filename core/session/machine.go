@@ -44,6 +44,7 @@ type Machine struct {
 	claims   []string     // likewise
 	results  []core.Result
 	access   atomic.Pointer[access.State]
+	running  running
 
 	directory atomic.Pointer[directory.Directory]
 
@@ -181,6 +182,8 @@ func (m *Machine) applyBare(dst []core.Result, e *core.Entry) ([]core.Result, er
 
 // applyPlain applies commands that have neither a session nor a user.
 func (m *Machine) applyPlain(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
+	m.running.set(Call{Entries: entries})
+	defer m.running.set(Call{})
 	all, err := m.inner.Apply(dst, entries)
 	for i := len(dst); i < len(all); i++ {
 		if all[i].Failure != nil {
@@ -362,7 +365,11 @@ func failure(code, message string) core.Result {
 }
 
 // Query implements core.StateMachine.
-func (m *Machine) Query(request []byte) core.Result { return Escape(m.inner.Query(request)) }
+func (m *Machine) Query(request []byte) core.Result {
+	m.running.set(Call{Query: request})
+	defer m.running.set(Call{})
+	return Escape(m.inner.Query(request))
+}
 
 // Close implements core.StateMachine.
 func (m *Machine) Close() error { return m.inner.Close() }

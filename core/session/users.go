@@ -139,6 +139,8 @@ func (m *Machine) applyRange(dst []core.Result, lo, hi int) ([]core.Result, erro
 	if lo == hi {
 		return dst, nil
 	}
+	m.running.set(Call{Entries: m.staged[lo:hi]})
+	defer m.running.set(Call{})
 	inner, isAnonymous := m.contract.UserApplier, len(m.users) == 0 && len(m.claims) == 0
 	if inner == nil || isAnonymous {
 		return m.inner.Apply(dst, m.staged[lo:hi])

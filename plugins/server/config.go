@@ -136,6 +136,7 @@ type Config struct {
 
 	problems *problems.List   // of Log, while the node runs
 	agent    *discovery.Agent // nil: the node runs without discovery
+	giveUp   func(error)      // makes Run return before the node has stopped; see watchStop
 }
 
 // Limits of a Config.

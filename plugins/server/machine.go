@@ -4,15 +4,47 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
+
+// machineDir is Env.Dir of the machine. It is not that of the store, so that every file in it is
+// known to be the machine's.
+func (c Config) machineDir() string { return filepath.Join(c.Dir, "machine") }
+
+func (c Config) openMachine() (core.StateMachine, error) {
+	env := c.env()
+	env.Dir = c.machineDir()
+	return plugins.OpenMachine(c.Machine.Name, env, c.Machine.Options)
+}
+
+// prepareMachineDir creates the directory of a machine in Go, and warns if it has files.
+func (c Config) prepareMachineDir() error {
+	if c.Machine.Name == defaults.Machine {
+		return nil
+	}
+	dir := c.machineDir()
+	if err := c.fs().MkdirAll(dir); err != nil {
+		return fmt.Errorf("create the directory of the machine: %w", err)
+	}
+	files, _ := os.ReadDir(dir) // a machine that needs the directory gets the error itself
+	if slices.ContainsFunc(files, func(f os.DirEntry) bool { return !vfs.IsIncidental(f.Name()) }) {
+		c.Log.Warn(fmt.Sprintf("machine %s has left files in %s. Its state is rebuilt from the "+
+			"snapshot and the log at every start, so state in those files gets commands twice. Keep the "+
+			"state in memory, and remove the files", c.Machine.Name, dir), "part", "machine")
+	}
+	return nil
+}
 
 // checkMachine checks that the data of the directory are those of the configured machine. Another
 // machine would run on them, and replace them at its next snapshot. A log without entries fits any
@@ -70,7 +102,7 @@ func (d doubt) Error() string { return string(d) }
 // its machine. A machine in Go may accept any bytes, so the Lua machine must not recognize them,
 // too. Errors: doubt.
 func recognize(c Config, data storedData) error {
-	machine, err := plugins.OpenMachine(c.Machine.Name, c.env(), c.Machine.Options)
+	machine, err := c.openMachine()
 	if err != nil {
 		return err
 	}

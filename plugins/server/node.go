@@ -41,7 +41,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		defer close(n.done)
 		defer stop()
 		latest := new(current)
-		*n.err = run(ctx, c, func(host core.Host, addr string) {
+		*n.err = runUnlessStuck(ctx, c, func(host core.Host, addr string) {
 			if latest.host.Swap(new(host)) != nil {
 				return
 			}
@@ -65,6 +65,9 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 
 // Close shuts the node down gracefully, and waits until it has stopped. It returns the error that
 // had already stopped the node, if any, or an error from closing it.
+//
+// Close waits at most 10 s for a command or a query, as Run does. If it gives up, the calls that
+// wait behind that one return when their contexts end.
 func (n *Node) Close() error {
 	n.stop()
 	<-n.done

@@ -162,9 +162,7 @@ func (p *parts) replicasConfig() replicas.Config {
 		AskReport: func(ctx context.Context, to core.NodeID, data []byte) ([]byte, error) {
 			return p.machines.AskReport(ctx, to, data) // which needs the replicas
 		},
-		OpenDefault: func() (core.StateMachine, error) {
-			return plugins.OpenMachine(c.Machine.Name, c.env(), c.Machine.Options)
-		},
+		OpenDefault: c.openMachine,
 	}
 	if m, ok := c.Monitor.(machineMonitor); ok {
 		set.Meter = m.MeterMachine

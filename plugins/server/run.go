@@ -19,8 +19,12 @@ import (
 // Run runs a node until ctx ends, and then shuts it down gracefully: a leader first transfers
 // leadership. Errors: *ConfigError, those of package plugins and of the machine, core.ErrCorrupt
 // for damaged data, and the error that made the node stop by itself.
+//
+// If a command or a query blocks its machine 10 s after ctx has ended, Run returns an error that
+// names it. The data directory then stays locked until that call returns. Run waits without a limit
+// for a machine that takes or restores a snapshot.
 func Run(ctx context.Context, c Config) error {
-	err := run(ctx, c, func(core.Host, string) {})
+	err := runUnlessStuck(ctx, c, func(core.Host, string) {})
 	if errors.Is(err, records.ErrInterrupted) {
 		return nil
 	}
@@ -104,6 +108,9 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Host, 
 	if err := c.checkTLSKept(r.Identity().PeerTLS); err != nil {
 		return err
 	}
+	if err := c.prepareMachineDir(); err != nil {
+		return err
+	}
 	if c.StoreFS == nil {
 		c.StoreFS = r.StoreFS()
 	}
@@ -155,7 +162,7 @@ func checkPlugins(c Config) error {
 			return err
 		}
 	}
-	machine, err := plugins.OpenMachine(c.Machine.Name, c.env(), c.Machine.Options)
+	machine, err := c.openMachine()
 	if err != nil {
 		return err
 	}

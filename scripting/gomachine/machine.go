@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/current"
 	"github.com/tidelock-raft/tidelock/scripting/internal/gocodec"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
@@ -39,6 +40,8 @@ type machine struct {
 
 	growth growth
 	held   held
+
+	executing current.Executing
 }
 
 type command struct {
@@ -105,7 +108,7 @@ func (m *machine) run(request []byte, ctx Context, isQuery bool) (_ core.Result,
 	if err != nil {
 		return script.Failed(script.BadArguments, err.Error()), false
 	}
-	r, d := f.call(m.state, ctx, args)
+	r, d := m.call(f, ctx, args)
 	if d == nil {
 		return r, true
 	}

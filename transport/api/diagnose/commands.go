@@ -1,7 +1,6 @@
 package diagnose
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -17,16 +16,17 @@ const minLargeState = 1 << 20
 
 // culprit has the long commands of one function and user.
 type culprit struct {
-	function, user string
-	replicas       []*Replica
-	newest         []core.LongCommand // the latest long command of each replica
+	subject, function string
+	replicas          []*Replica
+	newest            []core.LongCommand // the latest long command of each replica
 }
 
 var causeLongCommand = declareCause(cause{
 	name: "long_command", severity: errorOrWarning, subject: subjectScripts,
 	page:  "docs/scripts/debug.md#a-slow-command",
 	scope: ofMachine, sparesReplicas: true,
-	meaning: "An entry has been running for 1 s. It stays a warning for 10 minutes afterwards.",
+	meaning: "An entry, or a query of a machine in Go, has been running for 1 s. It stays a " +
+		"warning for 10 minutes afterwards.",
 })
 
 // longCommands detects commands that run for seconds, or did so lately.
@@ -34,11 +34,9 @@ func longCommands(v *View) (list []Finding) {
 	var all []*culprit
 	for _, r := range v.answered() {
 		for _, c := range slices.Backward(r.Node.Status.LongCommands) {
-			i := slices.IndexFunc(all, func(o *culprit) bool {
-				return o.function == c.Function && o.user == c.User
-			})
+			i := slices.IndexFunc(all, func(o *culprit) bool { return o.subject == c.Subject() })
 			if i < 0 {
-				i, all = len(all), append(all, &culprit{function: c.Function, user: c.User})
+				i, all = len(all), append(all, &culprit{subject: c.Subject(), function: c.Function})
 			}
 			if o := all[i]; !slices.Contains(o.replicas, r) {
 				o.replicas, o.newest = append(o.replicas, r), append(o.newest, c)
@@ -52,22 +50,20 @@ func longCommands(v *View) (list []Finding) {
 }
 
 func (o *culprit) finding() Finding {
-	what := fmt.Sprintf("the command %q", o.function)
-	if o.user != "" {
-		what += fmt.Sprintf(" of user %q", o.user)
-	}
-	f := finding(Warning, causeLongCommand, o.replicas, "%s has blocked all others", what)
+	f := finding(Warning, causeLongCommand, o.replicas, "%s has blocked all others", o.subject)
 	if slices.ContainsFunc(o.newest, func(c core.LongCommand) bool { return c.Running }) {
-		f = finding(Error, causeLongCommand, o.replicas, "%s is slow and blocks all others", what)
-		f.advise(do(actWait, "wait until it ends; a node that is restarted runs it again"))
+		f = finding(Error, causeLongCommand, o.replicas, "%s is slow and blocks all others", o.subject)
+		if !o.newest[0].Query {
+			f.advise(do(actWait, "wait until it ends; a node that is restarted runs it again"))
+		}
 	}
 	for i, c := range o.newest {
 		took := time.Duration(c.MS) * time.Millisecond
 		if id := o.replicas[i].ID; c.Running {
-			f.saw("node %d has been running entry %d for %v", id, c.Index, took)
+			f.saw("node %d has been running %s for %v", id, c.Place(), took)
 		} else {
 			ago := (time.Duration(c.AgoMS) * time.Millisecond).Round(time.Second)
-			f.saw("node %d ran entry %d for %v, until %v ago", id, c.Index, took, ago)
+			f.saw("node %d ran %s for %v, until %v ago", id, c.Place(), took, ago)
 		}
 	}
 	replacesScript := o.function == reserved.Push || o.function == reserved.Rollback
@@ -84,6 +80,9 @@ func (o *culprit) finding() Finding {
 		f.advise(do(actWait, "the entry compiles and sets up a script, which happens only once; no "+
 			"call of the application has caused this"))
 		f.adviseIf(persists(), do(actFixHost, "check the load of the hosts").at(f.Nodes...))
+	case language == 0:
+		f.advise(do(actFollowError, "change the machine in Go, and restart the nodes with it: its "+
+			"functions must be short, and one that calls its own node never ends"))
 	case language < pricedLanguage:
 		f.advise(run("raft-client script upgrade").saying("in version %d of the language, steps do not "+
 			"bound time", language))

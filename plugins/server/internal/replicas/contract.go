@@ -47,6 +47,6 @@ func luaContract(m *scripting.Machine) (session.Contract, Script) {
 		Namer: m, Admitter: m, EarlierAdmitter: m, LevelAdmitter: m, Timers: m, Expiring: m, Sized: m,
 		Events: m, Counted: m, Measured: m, Reclaimer: m, Watcher: m, Forecaster: m, Growing: m,
 		Boundable: m, Storer: m, Estimator: m, Refuser: m, Worker: m, LongQuerier: m, Compactor: m,
-		Peaker: m,
+		Peaker: m, Executor: m,
 	}, Script{Local: m, Running: m}
 }

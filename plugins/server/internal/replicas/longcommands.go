@@ -1,13 +1,17 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/node"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -17,13 +21,14 @@ const (
 	longCommand  = time.Second            // the duration from which a command is reported
 	longKept     = 10 * time.Minute       // how long it is reported after its end
 	maxLong      = 8                      // commands that are reported
+	maxName      = 64                     // characters of a name that is read from a request
 )
 
 // longCommands finds the entries that run for seconds by sampling the machine. It counts samples
 // and not time, so that no command is blamed for a process that was stopped.
 type longCommands struct {
 	mu      sync.Mutex
-	current core.LongCommand // Index is zero if the machine was idle
+	current core.LongCommand // see isBusy
 	ended   []endedCommand   // oldest first
 }
 
@@ -32,7 +37,7 @@ type endedCommand struct {
 	at time.Time
 }
 
-// WatchCommands starts sampling all Lua machines. stop ends it and waits.
+// WatchCommands starts sampling all machines. stop ends it and waits.
 func (s *Set) WatchCommands() (stop func()) {
 	return background.Go(func(ctx context.Context) {
 		ticker := time.NewTicker(samplePeriod)
@@ -44,31 +49,73 @@ func (s *Set) WatchCommands() (stop func()) {
 			case <-ticker.C:
 			}
 			now := time.Now()
-			s.first.sample(now)
+			s.first.sample(s.node, now)
 			for r := range s.others.all {
-				r.sample(now)
+				r.sample(s.node, now)
 			}
 		}
 	})
 }
 
-// sample records what a Lua machine executes now.
-func (r *Replica) sample(now time.Time) {
+// Blocking describes a long command or query that runs now, or returns "".
+func (s *Set) Blocking() string {
+	for _, r := range append(s.Others(), s.first) {
+		for _, c := range r.long.status(time.Now()) {
+			if c.Running {
+				return fmt.Sprintf("%s (%s of machine %s)", c.Subject(), c.Place(),
+					cmp.Or(r.name, core.DefaultMachine))
+			}
+		}
+	}
+	return ""
+}
+
+// sample records what the machine executes now.
+func (r *Replica) sample(n *node.Node, now time.Time) {
 	if !r.isOpen.Load() {
 		return
 	}
-	m, ok := r.made.(*scripting.Machine)
-	if !ok {
+	if r.stats != nil {
+		r.stats.Tick(now)
+	}
+	c := r.executing(n.Lingering(r.id))
+	if !isBusy(c) && !r.wasBusy {
 		return
 	}
-	r.stats.Tick(now)
-	var c core.LongCommand
-	if c.Index, c.Function, c.User = m.Executing(); c.Index == 0 && !r.wasBusy {
-		return
+	if m := r.script.Running; m != nil {
+		script, _ := m.Running()
+		c.Language = script.Language
 	}
-	script, _ := m.Running()
-	c.Language, r.wasBusy = script.Language, c.Index != 0
+	r.wasBusy = isBusy(c)
 	r.long.sample(c, now, r.log)
+}
+
+func isBusy(c core.LongCommand) bool { return c.Index != 0 || c.Query }
+
+// executing returns what the machine executes. Unless the machine itself says so, the result has
+// the entries of the lingering call, and a name only if they all have the same.
+func (r *Replica) executing(call session.Call) (c core.LongCommand) {
+	switch m, entries := r.contract.Executor, call.Entries; {
+	case call.Query != nil:
+		c.Query, c.Function = true, functionOf(call.Query, true)
+	case m != nil:
+		c.Index, c.Function, c.User = m.Executing()
+	case len(entries) > 0:
+		c.Index, c.Function = entries[0].Index, functionOf(entries[0].Data, false)
+		for _, e := range entries[1:] {
+			c.Last = e.Index
+			if functionOf(e.Data, false) != c.Function {
+				c.Function = ""
+			}
+		}
+	}
+	return c
+}
+
+// functionOf returns the name in a request, or "" if the machine has an encoding of its own.
+func functionOf(request []byte, isQuery bool) string {
+	action, _ := (*scripting.Machine).ActionOf(nil, request, isQuery) // reads only the call
+	return fmt.Sprintf("%.*s", maxName, action.Name)
 }
 
 // sample records what the machine executes now, and logs when an entry becomes long and when it
@@ -76,7 +123,7 @@ func (r *Replica) sample(now time.Time) {
 func (l *longCommands) sample(c core.LongCommand, now time.Time, log *slog.Logger) {
 	l.mu.Lock()
 	was := l.current
-	if c.Index != 0 && c.Index == was.Index {
+	if isBusy(c) && isBusy(was) && c.Index == was.Index {
 		c.MS = was.MS + samplePeriod.Milliseconds()
 		c.Running = c.MS >= longCommand.Milliseconds()
 	}

@@ -8,7 +8,30 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/scripting"
 )
+
+func TestBatchIsNamedOnlyIfItsCommandsAgree(t *testing.T) {
+	r := Replica{contract: session.ContractOf(nil)}
+	add, _ := scripting.EncodeCall("add")
+	take, _ := scripting.EncodeCall("take")
+	for want, commands := range map[string][][]byte{
+		`the command "add", entry 5`:                   {add},
+		`the command "add", one of the entries 5 to 6`: {add, add},
+		`a command, one of the entries 5 to 7`:         {add, take, add},
+		`a command, entry 5`:                           {[]byte("own encoding")},
+	} {
+		var call session.Call
+		for i, data := range commands {
+			at := core.Position{Index: core.Index(5 + i)}
+			call.Entries = append(call.Entries, core.Entry{Position: at, Data: data})
+		}
+		if c := r.executing(call); c.Subject()+", "+c.Place() != want {
+			t.Errorf("got %+v, want %s", c, want)
+		}
+	}
+}
 
 func TestLongCommandIsReportedWhileItRunsAndAfter(t *testing.T) {
 	var l longCommands
