@@ -20,6 +20,14 @@ type CheckedStore interface {
 	Repair(pace func(bytes int) error) error
 }
 
+// OwningStore is a Store that knows its files. It shares its directory with the state machine, so a
+// node can warn of the machine's files only beside such a store.
+type OwningStore interface {
+	Store
+	// OwnsFile reports whether the store may have made an entry of this name in its directory.
+	OwnsFile(name string) bool
+}
+
 // Damage is damage in the files of a CheckedStore.
 type Damage struct {
 	Err error // matches ErrCorrupt, and names the file

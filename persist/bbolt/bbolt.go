@@ -112,6 +112,11 @@ func open(fsys vfs.FS, dir string, c Config) (core.Store, error) {
 	return store{log, t}, nil
 }
 
+// OwnsFile implements core.OwningStore.
+func (store) OwnsFile(name string) bool {
+	return name == lockName || name == fileName || name == fileName+temporary
+}
+
 // openTree opens the file. If there is none, it first creates it under a temporary name.
 func openTree(fsys vfs.FS, path string, c Config) (*tree, error) {
 	_, err := fsys.Size(path)

@@ -131,6 +131,9 @@ func (s *Store) Write(batch []core.Update) error {
 	return nil
 }
 
+// OwnsFile implements core.OwningStore.
+func (*Store) OwnsFile(string) bool { return false }
+
 // holder is a change.Holder for callers that hold the lock.
 type holder struct{ s *Store }
 

@@ -35,6 +35,18 @@ var (
 	tables   = []string{".sst", ".ldb"}
 )
 
+// isOtherFile reports whether a name is that of a file of pebble other than a table.
+func isOtherFile(name string) bool {
+	begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	return slices.ContainsFunc(prefixes, begins) || slices.Contains(suffixes, filepath.Ext(name))
+}
+
+// OwnsFile implements core.OwningStore.
+func (store) OwnsFile(name string) bool {
+	return name == lockName || strings.HasPrefix(name, madeName) || isOtherFile(name) ||
+		slices.Contains(tables, filepath.Ext(name))
+}
+
 // prepare checks the files before pebble opens them, and reports whether there is a database.
 func (t *tree) prepare() (exists bool, err error) {
 	// Pebble removes all markers but the newest, which a killed process may not have synced.
@@ -81,8 +93,7 @@ func (t *tree) hasData(names []string) (bool, error) {
 
 func (t *tree) clear(names []string) error {
 	for _, name := range names {
-		begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-		if !slices.ContainsFunc(prefixes, begins) && !slices.Contains(suffixes, filepath.Ext(name)) {
+		if !isOtherFile(name) {
 			continue
 		}
 		if err := t.files.Remove(filepath.Join(t.dir, name)); err != nil {

@@ -215,6 +215,11 @@ func (l *Log) active() *segment { return l.index.segments[len(l.index.segments)-
 // that copies on write they may do so earlier, and Short reports that, too.
 func (l *Log) Short() bool { return l.short.Load() || l.refused.Load() }
 
+// OwnsFile implements core.OwningStore.
+func (*Log) OwnsFile(name string) bool {
+	return name == lockName || strings.HasSuffix(strings.TrimSuffix(name, temporary), suffix)
+}
+
 // Groups implements core.Store.
 func (l *Log) Groups() ([]core.GroupID, error) {
 	l.mu.RLock()

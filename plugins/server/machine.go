@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
@@ -18,32 +17,27 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// machineDir is Env.Dir of the machine. It is not that of the store, so that every file in it is
-// known to be the machine's.
-func (c Config) machineDir() string { return filepath.Join(c.Dir, "machine") }
-
 func (c Config) openMachine() (core.StateMachine, error) {
-	env := c.env()
-	env.Dir = c.machineDir()
-	return plugins.OpenMachine(c.Machine.Name, env, c.Machine.Options)
+	return plugins.OpenMachine(c.Machine.Name, c.env(), c.Machine.Options)
 }
 
-// prepareMachineDir creates the directory of a machine in Go, and warns if it has files.
-func (c Config) prepareMachineDir() error {
-	if c.Machine.Name == defaults.Machine {
-		return nil
+// warnOfMachineFiles warns of the files that a machine in Go has left in Env.Dir. It shares that
+// directory with the store, which has to tell its own files.
+func warnOfMachineFiles(c Config, store core.Store) {
+	owner, ok := store.(core.OwningStore)
+	if !ok || c.Machine.Name == defaults.Machine {
+		return
 	}
-	dir := c.machineDir()
-	if err := c.fs().MkdirAll(dir); err != nil {
-		return fmt.Errorf("create the directory of the machine: %w", err)
+	files, _ := os.ReadDir(c.storeDir()) // a store without files has no directory
+	for _, f := range files {
+		if !owner.OwnsFile(f.Name()) && !vfs.IsIncidental(f.Name()) {
+			c.Log.Warn(fmt.Sprintf("machine %s has left files in Env.Dir, such as %s. Its state is "+
+				"rebuilt from the snapshot and the log at every start, so state in files gets commands "+
+				"twice. Keep the state in memory, and remove the machine's files", c.Machine.Name,
+				filepath.Join(c.storeDir(), f.Name())), "part", "machine")
+			return
+		}
 	}
-	files, _ := os.ReadDir(dir) // a machine that needs the directory gets the error itself
-	if slices.ContainsFunc(files, func(f os.DirEntry) bool { return !vfs.IsIncidental(f.Name()) }) {
-		c.Log.Warn(fmt.Sprintf("machine %s has left files in %s. Its state is rebuilt from the "+
-			"snapshot and the log at every start, so state in those files gets commands twice. Keep the "+
-			"state in memory, and remove the files", c.Machine.Name, dir), "part", "machine")
-	}
-	return nil
 }
 
 // checkMachine checks that the data of the directory are those of the configured machine. Another

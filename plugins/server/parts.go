@@ -116,6 +116,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	if err := p.ended.Shrink(); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
+	warnOfMachineFiles(c, store)
 	p.logPanics = scripting.LogPanics(c.Log)
 	if r.Identity().Removed {
 		p.cluster.SetRemoved()

@@ -108,9 +108,6 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Host, 
 	if err := c.checkTLSKept(r.Identity().PeerTLS); err != nil {
 		return err
 	}
-	if err := c.prepareMachineDir(); err != nil {
-		return err
-	}
 	if c.StoreFS == nil {
 		c.StoreFS = r.StoreFS()
 	}

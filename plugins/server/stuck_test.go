@@ -174,7 +174,8 @@ func TestFilesOfAMachineAreReportedAndKept(t *testing.T) {
 		}
 	}
 	c := aloneWith(t.TempDir(), "spec")
-	path := filepath.Join(c.machineDir(), "db", "counter")
+	c.Store.Name = "wal"
+	path := filepath.Join(c.storeDir(), "db", "counter")
 	err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600))
 	if err != nil {
 		t.Fatal(err)
@@ -183,7 +184,27 @@ func TestFilesOfAMachineAreReportedAndKept(t *testing.T) {
 	must(n.Call(t.Context(), "tick"))
 	why := whyOf(n)
 	_, err = os.Stat(path)
-	if err := errors.Join(err, n.Close()); err != nil || !strings.Contains(why, c.machineDir()) {
+	if err := errors.Join(err, n.Close()); err != nil || !strings.Contains(why, c.storeDir()) {
 		t.Errorf("got %v and the findings %s, want the file, and a warning", err, why)
+	}
+}
+
+func TestFilesOfAStoreAreNotReported(t *testing.T) {
+	for _, store := range []string{"wal", "bbolt", "pebble"} {
+		c := aloneWith(t.TempDir(), "spec")
+		c.Store, c.SnapshotEntries = Plugin{Name: store}, 2
+		for start := range 3 {
+			if start == 2 {
+				must(0, os.WriteFile(filepath.Join(c.Dir, store, "counter"), nil, 0o600))
+			}
+			n := must(Start(t.Context(), c))
+			for range 5 {
+				must(n.Call(t.Context(), "tick"))
+			}
+			why := whyOf(n)
+			if err := n.Close(); err != nil || strings.Contains(why, "has left files") != (start == 2) {
+				t.Errorf("%s, start %d: got %v and the findings %s", store, start, err, why)
+			}
+		}
 	}
 }

@@ -63,6 +63,7 @@ var lists = [][]Mutant{
 	requests, health, streams, rules, applications, machines,
 	backups, undos, deploys,
 	tables,
+	goCommands,
 	operators, leading,
 	settings, tasks,
 	nodeShares,

@@ -1,0 +1,17 @@
+package main
+
+// goCommands break the enabling of the commands of a machine in Go.
+var goCommands = []Mutant{
+	{
+		Name:  "go commands: a command is enabled while a voter lacks it",
+		File:  "plugins/server/internal/commands/decide.go",
+		Parts: "go-upgrades",
+		Old:   "case isKept, len(missing) == 0:",
+		New:   "case isKept, !t.leaderLacks:",
+	}, {
+		Name: "go commands: a node skips a command that it lacks", File: "core/session/commands.go",
+		Test: "TestOlderVersionAgreesUntilItLacksACommand", Package: "core/session",
+		Old: "case !m.runnable[name]:",
+		New: "case m.runnable == nil:",
+	},
+}
