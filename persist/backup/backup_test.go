@@ -110,10 +110,11 @@ func TestAFileHasTheEarliestFormatThatFits(t *testing.T) {
 	} {
 		name, format := c.name, c.format
 		m.Name, m.Snapshot.Membership.Level, m.Replicas = name, c.level, 5
+		m.Plugin = "ledger"
 		file := written(t, m, []byte("body"))
 		r, err := NewReader(bytes.NewReader(file), "file")
 		if err != nil || r.Meta().Name != name || file[len(magic)] != format ||
-			r.Meta().Replicas == 5 != (format >= 6) {
+			r.Meta().Replicas == 5 != (format >= 6) || r.Meta().Plugin == m.Plugin != (format >= 10) {
 			t.Errorf("%q: got format %d, %v; want %d and the name", name, file[len(magic)], err, format)
 		}
 	}

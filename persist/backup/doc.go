@@ -16,6 +16,7 @@
 //	                    length 2 and bytes of the machine's name, the same of the program's version;
 //	                    from version 4 on, the same of the name in the directory (from 5 on, it
 //	                    may be empty);
+//	                    from version 10 on, the same of the machine's plugin (it may be empty);
 //	                    from version 6 on, the wanted number of replicas 1, or zero;
 //	                    core.SnapshotMeta, in which size and checksum are zero
 //	     sum        4   CRC-32C of all bytes before it

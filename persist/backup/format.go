@@ -25,7 +25,7 @@ const (
 	withLevel6  = 7  // as 6, with the level core.LevelBackup7
 	withLevel7  = 8  // as 7, with the level core.LevelBackup8
 	withLevel8  = 9  // as 8, with the level core.LevelBackup9
-	latest      = 10 // as 9, with a level of at least core.LevelBackup10
+	latest      = 10 // as 9, with a level of at least core.LevelBackup10, and Meta.Plugin
 	fixedBytes  = 16
 	sumBytes    = 4
 	endBytes    = 4 + 8 + 8
@@ -34,7 +34,7 @@ const (
 	blockBytes = 64 << 10
 )
 
-// MaxNameBytes bounds the name of a machine and the version of a program.
+// MaxNameBytes bounds the names of a machine and its plugin, and the version of a program.
 const MaxNameBytes = 1 << 10
 
 // ErrVersion is returned by NewReader for a file of an unknown version.
@@ -61,8 +61,11 @@ type Meta struct {
 	Node    core.NodeID // the node that wrote the backup
 	Group   core.GroupID
 	Taken   int64  // by the node's clock, Unix ns
-	Machine string // its name
+	Machine string // the label that the machine gives itself, such as "kv v1"
 	Version string // of the program
+	// Plugin is the machine plugin that has written the body; empty: unknown, as before version 10.
+	// A machine with a Name is a script in any case.
+	Plugin string
 	// Name is the machine's name in the machine directory; empty: core.DefaultMachine. A file with
 	// a name has a History.
 	Name string
@@ -76,9 +79,9 @@ type Meta struct {
 
 // head returns the beginning of the file, up to the checksum of the fields.
 func (m Meta) head() ([]byte, error) {
-	if len(m.Machine) > MaxNameBytes || len(m.Version) > MaxNameBytes {
-		return nil, fmt.Errorf("backup: machine %d bytes, version %d: %w, limit %d",
-			len(m.Machine), len(m.Version), core.ErrTooLarge, MaxNameBytes)
+	if max(len(m.Machine), len(m.Version), len(m.Plugin)) > MaxNameBytes {
+		return nil, fmt.Errorf("backup: machine %d bytes, version %d, plugin %d: %w, limit %d",
+			len(m.Machine), len(m.Version), len(m.Plugin), core.ErrTooLarge, MaxNameBytes)
 	}
 	if m.Name != "" && (m.History.ID == 0 || !isName(m.Name)) {
 		return nil, fmt.Errorf("backup: machine %.80q needs a valid name and a history", m.Name)
@@ -105,7 +108,7 @@ func (m Meta) head() ([]byte, error) {
 	texts := []string{m.Machine, m.Version}
 	switch {
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup10:
-		format, texts = latest, append(texts, m.Name)
+		format, texts = latest, append(texts, m.Name, m.Plugin)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup9:
 		format, texts = withLevel8, append(texts, m.Name)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup8:
@@ -163,6 +166,9 @@ func decodeMeta(src []byte, format uint32) (m Meta, err error) {
 	texts := []*string{&m.Machine, &m.Version}
 	if format >= withName {
 		texts = append(texts, &m.Name)
+	}
+	if format >= latest {
+		texts = append(texts, &m.Plugin)
 	}
 	for _, into := range texts {
 		if len(src) < 2 {

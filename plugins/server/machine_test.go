@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -137,6 +138,18 @@ func TestDirectoryRefusesAnotherMachine(t *testing.T) {
 	wantRefusal(t, dir, "lax", "set Config.Machine to ticks")
 	if got := live(t, dir, "ticks", "tick", false); got != int64(2) {
 		t.Errorf("got %v, want 2", got)
+	}
+}
+
+func TestBackupNamesThePluginOfItsMachine(t *testing.T) {
+	n := must(Start(t.Context(), aloneWith(t.TempDir(), "ticks")))
+	must(n.Call(t.Context(), "tick"))
+	var file bytes.Buffer
+	if err := errors.Join(n.Backup(t.Context(), &file), n.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if got := must(backup.NewReader(&file, "file")).Meta().Plugin; got != "ticks" {
+		t.Errorf("got plugin %q, want ticks", got)
 	}
 }
 

@@ -149,8 +149,8 @@ func (p *parts) replicasConfig() replicas.Config {
 		CheckFiles: p.scrubber.Request, OnLostSnapshot: p.scrubber.Report,
 		Prepare: p.withLibraries, Retained: p.retained, Purge: p.purgeLog,
 		Status: p.status, BackupStatus: p.backupStatus,
-		AddSpace: p.addFiles,
-		Meter:    func(core.GroupID, *scripting.Machine) {},
+		AddSpace: p.addFiles, Plugin: c.Machine.Name,
+		Meter: func(core.GroupID, *scripting.Machine) {},
 		Charge: func(g core.GroupID, user string, steps int64, commandBytes int) {
 			p.guard.Charge(g, user, steps, commandBytes) // which needs the replicas
 		},

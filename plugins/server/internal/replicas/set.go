@@ -25,6 +25,7 @@ import (
 // nil means.
 type Config struct {
 	Node      core.NodeID
+	Plugin    string // of the default machine
 	Log       *slog.Logger
 	Clock     core.Clock
 	Records   *records.Records
@@ -127,6 +128,7 @@ func (s *Set) Attach(n *node.Node) {
 	s.logs.CheckFiles, s.logs.Retained = s.config.CheckFiles, s.config.Retained
 	s.logs.Purge, s.logs.Keepers = s.config.Purge, s.config.Cluster.Keepers
 	s.backups = requests.NewBackups(s.statusOf, n.Freeze)
+	s.backups.Plugin = s.config.Plugin
 	s.backups.Replicas = func(id core.GroupID) int {
 		if g := s.config.Cluster.Directory().Group(id); g != nil {
 			return g.WantedReplicas()

@@ -39,6 +39,8 @@ const codeBackup = "backup"
 type Backups struct {
 	// Replicas returns backup.Meta.Replicas of a group. It is set before the first request, or nil.
 	Replicas func(core.GroupID) int
+	// Plugin is backup.Meta.Plugin of core.DefaultGroup. It is set before the first request.
+	Plugin string
 
 	status   func(core.GroupID) (core.NodeStatus, bool)
 	freeze   func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error)
@@ -250,6 +252,9 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	}
 	group, _ := status.Group(g)
 	m.Machine, m.Name = short(group.Machine), group.Name
+	if g == core.DefaultGroup {
+		m.Plugin = b.Plugin
+	}
 	if b.Replicas != nil {
 		m.Replicas = uint8(b.Replicas(g))
 	}
