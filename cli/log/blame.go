@@ -65,10 +65,7 @@ func (d *search) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	options, err := d.options.replaying(d.log)
-	if err != nil {
-		return err
-	}
+	options := d.options.replaying()
 	options.Meter = progress.New(d.options.Err)
 	defer options.Meter.Clear()
 	for isNewest, ok := true, true; ok; isNewest = false {
@@ -149,7 +146,7 @@ func (d *search) replay(
 	defer p.Close() // nothing of it lasts
 	machine, ok := p.Inner().(*scripting.Machine)
 	if !ok {
-		return exit.Usagef("machine %s does not report which keys a command writes", options.Machine)
+		return exit.Usagef("machine %s does not report which keys a command writes", p.Plugin)
 	}
 	d.from = p.At.Index
 	note := func(f finding) {

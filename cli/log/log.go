@@ -6,7 +6,12 @@ package log
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -17,7 +22,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
 // Options are the options of the commands.
@@ -28,7 +32,7 @@ type Options struct {
 	From, To core.Index
 	Last     uint64   // for show, the number of final entries; zero: all
 	Machine  struct { // the plugin
-		Name    string // empty: that of the directory, else the default
+		Name    string // empty: that of the source
 		Options map[string]string
 	}
 	Query      string // for replay
@@ -62,7 +66,7 @@ func New(env connect.Env) *cli.Command {
 	machine := []cli.Flag{
 		&cli.StringFlag{Name: "machine", EnvVars: []string{"RAFT_MACHINE"},
 			Usage:       "`PLUGIN` that the node replicates",
-			DefaultText: "that of a directory, else " + defaults.Machine},
+			DefaultText: "that of the source"},
 	}
 	to := &cli.Uint64Flag{Name: "to", Usage: "last `INDEX`",
 		DefaultText: "the last one; for replay, the last one known to be committed"}
@@ -194,10 +198,26 @@ func action(env connect.Env, least, most int, run command) cli.ActionFunc {
 		case o.Last > 0 && o.From > 0:
 			return exit.Usagef("--from and --last both set the first entry; use only one of them")
 		case local:
-			return o.read(c.Context, run)
+			return outlastPipe(func() error { return o.read(c.Context, run) })
 		}
 		return report(o.Options, o.read(c.Context, run))
 	}
+}
+
+// brokenPipe is the exit code by which a shell reports SIGPIPE.
+const brokenPipe exit.Code = 128 + 13
+
+// outlastPipe lets read remove its copy of a store after the reader of the output has left, as head
+// does. SIGPIPE would end the process at once.
+func outlastPipe(read func() error) error {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGPIPE)
+	defer signal.Stop(signals)
+	err := read()
+	if e, ok := errors.AsType[*fs.PathError](err); ok && e.Err == syscall.EPIPE {
+		return exit.Reported(exit.WithCode(err, brokenPipe))
+	}
+	return err
 }
 
 // read runs a command on the log of the source. If that has several histories, --to or --from

@@ -120,7 +120,7 @@ func run(dir string, line string) (exit.Code, string) {
 	words := strings.Fields("prog " + strings.ReplaceAll(line, "DIR", dir))
 	root := &cli.Command{Name: "prog", Subcommands: []*cli.Command{
 		New(connect.Env{Streams: s, Connect: func(client.Config) (connect.Client, error) {
-			data, err := datadir.Open(dir, nil)
+			data, err := datadir.Open(context.Background(), dir, nil)
 			return &nodeClient{data: data}, err
 		}}),
 	}}

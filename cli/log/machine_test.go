@@ -30,7 +30,7 @@ func TestLogIsReplayedOnTheMachineOfItsDirectory(t *testing.T) {
 		{"tally", "replay DIR --machine tally", exit.OK, `machine="tally version 1"`},
 		{"tally", "replay DIR --machine lua", exit.Usage, "machine tally, but --machine is lua"},
 		{"tally", "blame DIR x", exit.Usage, "machine tally does not report"},
-		{"absent", "replay DIR", exit.Usage, "belong to machine absent; use the binary of its nodes"},
+		{"absent", "replay DIR", exit.Usage, "belong to machine absent, which this binary lacks"},
 		{"absent", "show DIR", exit.OK, "put"},
 		{"", "blame x --to 1 --target 2", exit.Failed, "no script is installed up to entry 1"},
 		{"", "replay DIR", exit.OK, `machine="kv`},

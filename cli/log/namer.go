@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
@@ -143,18 +144,17 @@ func (n *namer) chooseBase(index core.Index) (_ moment.Span, err error) {
 }
 
 // begin computes the state before the last entry of a span.
-func (n *namer) begin(span moment.Span) error {
-	options, err := n.options.replaying(n.log)
-	if err != nil {
-		return errNotLua // this program lacks the plugin
-	}
+func (n *namer) begin(span moment.Span) (err error) {
 	if open := span.Body; open != nil {
 		span.Body = func() (io.ReadCloser, error) {
 			body, err := open()
 			return checkedBody{body, n.checkTime}, err
 		}
 	}
-	if n.replay, err = moment.Open(n.ctx, []moment.Span{span}, span.Base(), options); err != nil {
+	n.replay, err = moment.Open(n.ctx, []moment.Span{span}, span.Base(), n.options.replaying())
+	if errors.Is(err, machineplugin.ErrNoPlugin) {
+		return errNotLua
+	} else if err != nil {
 		return err
 	}
 	if n.machine, _ = n.replay.Inner().(*scripting.Machine); n.machine == nil {
@@ -163,7 +163,7 @@ func (n *namer) begin(span moment.Span) error {
 	if err = n.replay.PlayTo(span.Last-1, n.playWithin); err != nil {
 		return err
 	}
-	if !n.machine.Ready() { // a running node does not name its machine
+	if !n.machine.Ready() { // an earlier version does not name its machine
 		return errNotLua
 	}
 	return nil

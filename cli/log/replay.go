@@ -12,13 +12,12 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/eval"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
-	"github.com/tidelock-raft/tidelock/plugins"
-	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -50,25 +49,11 @@ func spanOf(spans []moment.Span, base, to core.Index) (newest moment.Span, ok bo
 	return newest, ok
 }
 
-// replaying returns the options for a replay of a log. Another machine than that of a directory
-// would show a state that no node had.
-func (o Options) replaying(log *source.Log) (moment.Options, error) {
-	r := moment.Options{MachineOptions: o.Machine.Options, Warnings: o.Err, MaySwap: true}
-	r.Machine = cmp.Or(log.Plugin, o.Machine.Name, defaults.Machine)
-	switch dir := o.source.Path(); {
-	case o.OnMachine != "": // always a script, whatever --machine the nodes have
-		r.Machine = defaults.Machine
-	case log.Plugin == "":
-	case o.Machine.Name != "" && o.Machine.Name != log.Plugin:
-		return r, exit.Usagef("the data of %s belong to machine %s, but --machine is %s", dir,
-			log.Plugin, o.Machine.Name)
-	default:
-		if err := plugins.Validate(plugins.Machine, log.Plugin, o.Machine.Options); err != nil {
-			return r, fmt.Errorf("the data of %s belong to machine %s; use the binary of its nodes: %w",
-				dir, log.Plugin, err)
-		}
-	}
-	return r, nil
+// replaying returns the options for a replay.
+func (o Options) replaying() moment.Options {
+	options := func(string) map[string]string { return o.Machine.Options }
+	plugin := machineplugin.Choice{Name: o.Machine.Name, Options: options}
+	return moment.Options{Machine: plugin, Warnings: o.Err, MaySwap: true}
 }
 
 // played is the result of replay in JSON.
@@ -110,7 +95,7 @@ func replay(ctx context.Context, o Options, log *source.Log) error {
 		span, missing = log.Intact(span)
 		spans = []moment.Span{span}
 	}
-	p, err := o.replayAndSave(ctx, log, spans, span)
+	p, err := o.replayAndSave(ctx, spans, span)
 	if err != nil {
 		return err
 	}
@@ -132,14 +117,10 @@ func replay(ctx context.Context, o Options, log *source.Log) error {
 // replayAndSave returns the state at the end of a span, which is a part of spans, and carries out
 // --save.
 func (o Options) replayAndSave(
-	ctx context.Context, log *source.Log, spans []moment.Span, span moment.Span,
-) (*replayed, error) {
-	options, err := o.replaying(log)
-	if err != nil {
-		return nil, err
-	}
+	ctx context.Context, spans []moment.Span, span moment.Span,
+) (_ *replayed, err error) {
 	p := new(replayed)
-	if p.Replay, err = moment.Open(ctx, spans, span.Base(), options); err != nil {
+	if p.Replay, err = moment.Open(ctx, spans, span.Base(), o.replaying()); err != nil {
 		return nil, err
 	}
 	if lua, ok := p.Inner().(*scripting.Machine); ok {
@@ -158,7 +139,7 @@ func (o Options) replayAndSave(
 		return nil, err
 	}
 	o.save = "" // the verification has gone on to a later digest
-	return o.replayAndSave(ctx, log, spans, span)
+	return o.replayAndSave(ctx, spans, span)
 }
 
 // print completes r with what the state says, and prints it.

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,12 +37,13 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 			"each; use a time such as 2030-01-31T12:00:00Z, or --before INDEX")
 	}
 	saved, err := resolve.Open(ctx, o.Streams, o.File, r, resolve.Options{
-		Replay: moment.Options{Machine: c.Machine.Name, MachineOptions: c.Machine.Options},
+		Replay: moment.Options{Machine: o.plugin},
 	})
 	if err != nil {
 		return node.ExitError(err)
 	}
 	defer saved.Close()
+	o.plugin.Name = cmp.Or(o.plugin.Name, saved.Plugin)
 	if o.isLocation() && r.IsZero() && len(c.Peers) > 0 {
 		quote.Fprintf(o.Err, "restore all nodes from %s\n", saved.Words)
 	}

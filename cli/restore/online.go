@@ -150,7 +150,7 @@ func (r online) open(ctx context.Context) (*resolve.Cluster, error) {
 		return nil, errResetsMoment()
 	}
 	return resolve.Open(ctx, r.Streams, r.File, at, resolve.Options{
-		Replay: moment.Options{Machine: r.Machine.Name, MachineOptions: r.Machine.Options},
+		Replay: moment.Options{Machine: r.plugin},
 	})
 }
 

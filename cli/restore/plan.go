@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
@@ -21,8 +22,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/persist/backup"
-	"github.com/tidelock-raft/tidelock/plugins/defaults"
-	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
 // roundPause is the time between two rounds, and maxRounds bounds their number.
@@ -43,11 +42,11 @@ type backupTest struct {
 }
 
 // plan runs the command with --plan. Of the configuration, it uses only the state machine's plugin.
-func plan(c *cli.Context, local connect.Options, config server.Config) error {
+func plan(c *cli.Context, local connect.Options, plugin machineplugin.Choice) error {
 	ctx := backupurl.WithWarnings(c.Context, local.Err)
 	t := backupTest{
 		path: c.Args().First(), report: planReport{Options: local},
-		replay: moment.Options{Machine: config.Machine.Name, MachineOptions: config.Machine.Options},
+		replay: moment.Options{Machine: plugin},
 		isDone: map[string]bool{}, failures: map[string]string{},
 	}
 	var err error
@@ -99,9 +98,10 @@ func (t *backupTest) round(ctx context.Context, isFirst, isLast bool) (isUnsure 
 		if t.isDone[m.Name] {
 			continue
 		}
-		var plugin moment.Options // named machines are scripts
+		var plugin machineplugin.Choice // named machines are scripts
 		if i == 0 {
-			plugin = t.replay
+			plugin = t.replay.Machine
+			plugin.Name = cmp.Or(plugin.Name, c.Plugin)
 		}
 		line, err := load(ctx, m, plugin, progress.New(s.Err))
 		isNew := m.Group != nil &&
@@ -130,9 +130,9 @@ func endsTest(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || backupurl.StoreFailure(err) != nil
 }
 
-// load gives the state of a machine to a new instance of a plugin, and frees that again.
+// load gives the state of a machine to a new instance of its plugin, and frees that again.
 func load(
-	ctx context.Context, m resolve.Machine, plugin moment.Options, meter *progress.Meter,
+	ctx context.Context, m resolve.Machine, plugin machineplugin.Choice, meter *progress.Meter,
 ) (line planLine, _ error) {
 	line.Machine = m.Name
 	b, err := m.Open(ctx)
@@ -147,17 +147,12 @@ func load(
 	if err != nil {
 		return line, err
 	}
-	p, err := moment.NewPlayer(cmp.Or(plugin.Machine, defaults.Machine), plugin.MachineOptions,
-		max(b.Meta.Group, core.DefaultGroup))
-	if err != nil {
-		return line, err
-	}
-	defer p.Free() // nothing of it lasts
-	err = p.Begin(b.Meta.Snapshot, func() (io.ReadCloser, error) { return io.NopCloser(body), nil })
+	p, err := moment.Load(plugin, b.Meta, body)
 	if err != nil {
 		_, damage := io.Copy(io.Discard, body) // the checksums follow the state
 		return line, cmp.Or(damage, unloadable(err))
 	}
+	defer p.Free() // nothing of it lasts
 	if b.Replayed != nil && errors.Is(b.Replayed.Bypassed, core.ErrCorrupt) {
 		return line, fmt.Errorf("%w; a restore still works, from older files", b.Replayed.Bypassed)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
 	"github.com/tidelock-raft/tidelock/core"
@@ -125,7 +126,7 @@ func worse(first, second error) error {
 var errUnloadable = errors.New("this binary cannot load the state")
 
 func unloadable(err error) error {
-	if errors.Is(err, core.ErrCorrupt) {
+	if errors.Is(err, core.ErrCorrupt) || errors.Is(err, machineplugin.ErrNoPlugin) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", errUnloadable, err)
@@ -137,6 +138,7 @@ func classify(err error) error {
 	err = backupurl.ExitError(err)
 	errno, isSystem := errors.AsType[syscall.Errno](err)
 	isOfHost := errors.Is(err, moment.ErrMemory) || errors.Is(err, errUnloadable) ||
+		errors.Is(err, machineplugin.ErrNoPlugin) ||
 		errors.Is(err, context.Canceled) || errno == syscall.ENOSPC || isInTemporaryFile(err)
 	isOfStore := errors.Is(err, archive.ErrNoAnswer) || errors.Is(err, fs.ErrPermission) ||
 		isSystem && errno != syscall.ENOENT

@@ -40,7 +40,7 @@ func setOf(t *testing.T, machines, rows int, lacks ...backupset.Lack) (string, u
 			t.Fatal(err)
 		}
 	}
-	p, err := moment.NewPlayer(defaults.Machine, nil, core.DefaultGroup)
+	p, err := moment.NewPlayer(defaults.Machine, core.DefaultGroup)
 	check(err)
 	defer p.Free()
 	p.At.Membership.Members = []core.Member{{ID: 1, Role: core.Voter}}

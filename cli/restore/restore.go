@@ -17,7 +17,9 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/cli/node"
@@ -37,6 +39,8 @@ type Options struct {
 	ResetTime bool
 
 	Procs int // Deprecated: it has no effect.
+
+	plugin machineplugin.Choice // in place of Config.Machine, which has a default
 }
 
 // New returns the command.
@@ -89,16 +93,33 @@ func action(c *cli.Context, env connect.Env, adjust func(*server.Config)) error 
 		return err
 	}
 	adjust(&config)
+	plugin := choiceOf(c, config.Machine)
 	if c.Bool("plan") {
-		return plan(c, local, config)
+		return plan(c, local, plugin)
 	}
 	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}
-	o.ResetTime = c.Bool("reset-time")
+	o.ResetTime, o.plugin = c.Bool("reset-time"), plugin
 	c.Context = backupurl.WithWarnings(c.Context, s.Err)
 	if config.ID == 0 && len(config.Discovery.Names) > 0 {
 		return backupurl.ExitError(runInDataPath(c, env, o))
 	}
 	return backupurl.ExitError(runOffline(c, env, o))
+}
+
+// choiceOf returns what the flags, the environment and the configuration file say about the plugin.
+func choiceOf(c *cli.Context, configured server.Plugin) (choice machineplugin.Choice) {
+	if c.IsSet("machine") {
+		choice.Name = configured.Name
+	}
+	choice.Options = func(plugin string) map[string]string {
+		if plugin == configured.Name {
+			return configured.Options
+		}
+		return pluginflags.Options(plugins.Machine, plugin, func(flag string) (string, bool) {
+			return c.String(flag), c.IsSet(flag)
+		})
+	}
+	return choice
 }
 
 // runInDataPath restores node 1 of a cluster with discovery, which the others join.
@@ -190,7 +211,7 @@ func (o Options) request(c server.Config) datadir.RestoreRequest {
 	return datadir.RestoreRequest{
 		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(), ResetTime: o.ResetTime,
 		Store: c.Store.Name, StoreOptions: c.Store.Options, Meter: progress.New(o.Err),
-		Machine: c.Machine.Name, MachineOptions: c.Machine.Options,
+		Machine: o.plugin.Name, MachineOptions: o.plugin.Options,
 		Env: plugins.Env{
 			Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Seed: c.Seed, Log: c.Log,
 		},

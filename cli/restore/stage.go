@@ -44,6 +44,7 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 	if err := checkComplete(c); err != nil && !r.flags.Bool("partial") {
 		return errPartial(err)
 	}
+	r.plugin.Name = cmp.Or(r.plugin.Name, c.Plugin)
 	rec.Content, rec.URL = contentOf(c), c.URL
 	if c.Doubt != nil {
 		rec.Doubt = c.Doubt.Error()

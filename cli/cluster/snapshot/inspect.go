@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,15 +16,14 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
-	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins"
-	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -33,7 +31,7 @@ import (
 type Inspect struct {
 	program.Streams
 	File    string
-	Machine string // empty: the default, or the one that the file names
+	Machine string // empty: the one that the file names
 	JSON    bool
 }
 
@@ -47,7 +45,7 @@ func newInspect(env connect.Env) *cli.Command {
 			"  raft-client cluster snapshot inspect monday.snap\n" +
 			"  raft-client cluster snapshot inspect monday.snap --output json",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "machine", DefaultText: defaults.Machine + ", else that of FILE",
+			&cli.StringFlag{Name: "machine", DefaultText: "that of FILE",
 				EnvVars: []string{"RAFT_MACHINE"}, Usage: "`PLUGIN` that the state belongs to"},
 			program.OutputFlag(),
 		},
@@ -169,54 +167,27 @@ func (o Inspect) runMachine(name string) error {
 
 func clock(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339Nano) }
 
-// load finds the machine that reads the state. The file has only a label such as "stock version 1",
-// which may be that of a script as well as that of a plugin, so the default machine is tried first.
-func (o Inspect) load(c *content) error {
-	name := cmp.Or(o.Machine, defaults.Machine)
-	if c.Name != "" { // always a script, whatever --machine the nodes have
-		return o.restore(defaults.Machine, c)
-	}
-	err := o.restore(name, c)
-	if !errors.Is(err, core.ErrCorrupt) {
-		return err
-	}
-	named, _, _ := strings.Cut(c.Machine, " ")
-	if o.Machine == "" && named != name && plugins.Validate(plugins.Machine, named, nil) == nil {
-		return o.restore(named, c)
-	}
-	return fmt.Errorf("the checksums are correct, but machine %s cannot read the state of %q; "+
-		"if another machine plugin wrote it, run the binary of its nodes with --machine: %w",
-		name, c.Machine, err)
-}
-
-// restore loads the state into a machine, and adds its properties to c.
-func (o Inspect) restore(plugin string, c *content) (err error) {
-	inner, err := plugins.OpenMachine(plugin, plugins.Env{}, nil)
-	if err != nil {
-		return err
-	}
-	machine := session.Wrap(inner)
-	defer func() { err = errors.Join(err, machine.Close()) }()
+// load loads the state into its machine, and adds its properties to c.
+func (o Inspect) load(c *content) (err error) {
 	file, err := os.Open(o.File)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
 	body, err := backup.NewReader(file, o.File)
-	if err == nil {
-		err = machine.Restore(body)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = io.Copy(io.Discard, body)
-	}
+	machine, err := machineplugin.Choice{Name: o.Machine}.Load(body.Meta(), body, plugins.Env{}, nil)
 	if errors.Is(err, scripting.ErrLanguage) || errors.Is(err, scripting.ErrLibrary) {
 		return exit.Mark(err, exit.ErrRefused)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", o.File, err)
+		return fmt.Errorf("%s: %w", c.File, err)
 	}
+	defer func() { err = errors.Join(err, machine.Close()) }()
 	c.Digest, c.Sessions = machine.Digest(), machine.Len()
-	lua, ok := inner.(*scripting.Machine)
+	lua, ok := machine.Inner().(*scripting.Machine)
 	if !ok {
 		return nil
 	}

@@ -7,7 +7,9 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/backup"
 )
 
 // contentOfSet is the content of a backup of a cluster in JSON.
@@ -32,6 +34,13 @@ func (o Inspect) runSet(set *backupset.Set) (damage error) {
 	}
 	if damage != nil {
 		return damage
+	}
+	body, err := backup.NewReader(set.Backup(set.Machines[0]), o.File)
+	if err == nil {
+		err = machineplugin.Choice{Name: o.Machine}.Check(body.Meta(), body)
+	}
+	if err != nil {
+		return err
 	}
 	if o.JSON {
 		return connect.PrintJSON(o.Out, c)

@@ -269,8 +269,8 @@ func TestInspectUsesOrNamesTheMachineOfAFile(t *testing.T) {
 		want          string
 	}{
 		{"tally", "--output=table", exit.OK, "tally version 1"},
-		{"tally", "--machine=lua", exit.Corrupt, `lua cannot read the state of "tally version 1"`},
-		{"absent", "--output=table", exit.Corrupt, `cannot read the state of "absent version 1"`},
+		{"tally", "--machine=lua", exit.Usage, "belong to machine tally, but --machine is lua"},
+		{"absent", "--output=table", exit.Usage, "belong to machine absent, which this binary lacks"},
 	} {
 		machine := session.Wrap(must(gomachine.New(gomachine.Spec{Name: c.machine, State: 7})))
 		var file bytes.Buffer

@@ -15,6 +15,9 @@ import (
 
 // Log is the log of one running node, read page by page.
 type Log struct {
+	// Refresh returns the status that the node has now.
+	Refresh func() (core.NodeStatus, error)
+
 	ask func(core.LogRequest) (value []byte, endpoint string, err error)
 }
 
@@ -49,8 +52,6 @@ func (s *Session) warnOfNoLeader(status core.NodeStatus) {
 type NodeLog struct {
 	*Log
 	Status core.NodeStatus
-	// Refresh returns the status that the node has now.
-	Refresh func() (core.NodeStatus, error)
 }
 
 // Logs returns the logs of all replicas of the leader's history that answer, the leader's first.
@@ -60,24 +61,20 @@ func (s *Session) Logs(ctx context.Context) ([]NodeLog, error) {
 		return nil, err
 	}
 	s.warnOfNoLeader(best)
-	logs := []NodeLog{s.nodeLog(ctx, endpoint, best)}
+	logs := []NodeLog{{s.logAt(ctx, endpoint), best}}
 	for _, n := range diagnose.Search(ctx, s.client, s.askEndpoints(ctx)) {
 		if g := n.Group(); n.Err == nil && g != nil && g.Replica == 0 && !n.IsGateway() &&
 			n.Status.Node != best.Node && n.Status.Cluster == best.Cluster &&
 			originOf(*n.Status).History.ID == originOf(best).History.ID {
-			logs = append(logs, s.nodeLog(ctx, n.Endpoint, *n.Status))
+			logs = append(logs, NodeLog{s.logAt(ctx, n.Endpoint), *n.Status})
 		}
 	}
 	return logs, nil
 }
 
-func (s *Session) nodeLog(ctx context.Context, endpoint string, status core.NodeStatus) NodeLog {
-	refresh := func() (core.NodeStatus, error) { return s.client.Status(ctx, endpoint) }
-	return NodeLog{s.logAt(ctx, endpoint), status, refresh}
-}
-
 func (s *Session) logAt(ctx context.Context, endpoint string) *Log {
-	return &Log{func(r core.LogRequest) ([]byte, string, error) {
+	refresh := func() (core.NodeStatus, error) { return s.client.Status(ctx, endpoint) }
+	return &Log{refresh, func(r core.LogRequest) ([]byte, string, error) {
 		data, err := json.Marshal(r)
 		if err != nil {
 			return nil, endpoint, fmt.Errorf("encode request: %w", err)

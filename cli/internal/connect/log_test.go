@@ -25,7 +25,7 @@ func TestBodyIsWholeOrAnError(t *testing.T) {
 		"cut":         {23, sum, func(rest string) string { return rest }, nil},
 		"too long":    {21, sum, func(rest string) string { return rest }, nil},
 	} {
-		log := &Log{func(r core.LogRequest) ([]byte, string, error) {
+		log := &Log{ask: func(r core.LogRequest) ([]byte, string, error) {
 			return []byte(c.piece(text[r.Offset:])), "h:1", nil
 		}}
 		body, err := log.Body(core.SnapshotMeta{Size: c.size, Checksum: c.sum})
@@ -44,7 +44,7 @@ func TestBodyIsWholeOrAnError(t *testing.T) {
 }
 
 func TestEmptyPageIsAnError(t *testing.T) {
-	log := &Log{func(core.LogRequest) ([]byte, string, error) {
+	log := &Log{ask: func(core.LogRequest) ([]byte, string, error) {
 		return []byte(`{"state":{"Snapshot":{"Membership":{"Members":[{"ID":1,"Role":1}]}}}}`), "h:1", nil
 	}}
 	if _, err := log.Entries(nil, 1, 3); !errors.Is(err, core.ErrLogPage) {

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"context"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -14,7 +15,7 @@ func ServedAlone(dir string, stores Stores) ([]string, error) {
 	if len(replicas) == 0 {
 		return nil, err
 	}
-	d, err := Open(dir, stores)
+	d, err := Open(context.Background(), dir, stores)
 	if err != nil {
 		return nil, err
 	}

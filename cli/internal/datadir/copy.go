@@ -1,14 +1,20 @@
 package datadir
 
 import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
@@ -25,13 +31,24 @@ func (m *migration) copied(store string) string {
 
 // openCopy copies the files of a store at path, and opens the copy: opening a store may write to
 // it.
-func (m *migration) openCopy(store, path string) (core.Store, error) {
+func (m *migration) openCopy(ctx context.Context, store, path string) (core.Store, error) {
 	dir := m.copied(store)
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, fmt.Errorf("remove the files of an earlier attempt: %w", err)
 	}
 	m.meter.Step("copying "+path, 0, progress.Bytes)
-	if err := os.CopyFS(dir, dataFS{os.DirFS(path), m.meter}); err != nil {
+	err := fs.WalkDir(dataFS{os.DirFS(path)}, ".", func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case e.IsDir():
+			return os.MkdirAll(filepath.Join(dir, name), 0o700)
+		case !e.Type().IsRegular():
+			return &fs.PathError{Op: "open", Path: name, Err: fs.ErrInvalid}
+		}
+		return m.copySparse(ctx, filepath.Join(dir, name), filepath.Join(path, name))
+	})
+	if err != nil {
 		return nil, fmt.Errorf("copy %s: %w", path, err)
 	}
 	opened, err := m.stores.open(m.owner, store, dir)
@@ -41,21 +58,71 @@ func (m *migration) openCopy(store, path string) (core.Store, error) {
 	return opened, nil
 }
 
-// dataFS is a file system without the files that the operating system creates by itself, which the
-// user may not be allowed to read.
-type dataFS struct {
-	fs.FS
-	meter *progress.Meter // counts what is read
+const (
+	sparseBlockBytes = 64 << 10 // the unit in which copySparse leaves out zeros
+	linuxSeekData    = 3        // SEEK_DATA
+)
+
+// copySparse copies a file, and leaves holes in place of its holes and its blocks of zeros.
+func (m *migration) copySparse(ctx context.Context, to, from string) (err error) {
+	in, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer in.Close() // it is only read
+	info, err := in.Stat()
+	if err != nil {
+		return err
+	}
+	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { err = closeAll(err, out) }()
+	buf, zeros, size := make([]byte, sparseBlockBytes), make([]byte, sparseBlockBytes), info.Size()
+	for at := nextData(in, 0, size); at < size; at = nextData(in, at+sparseBlockBytes, size) {
+		block := buf[:min(sparseBlockBytes, size-at)]
+		if _, err = in.ReadAt(block, at); err == nil && !bytes.HasPrefix(zeros, block) {
+			_, err = out.WriteAt(block, at)
+		}
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		m.meter.Add(int64(len(block)))
+	}
+	return out.Truncate(size)
 }
 
-// Open implements fs.FS.
-func (d dataFS) Open(name string) (fs.File, error) {
-	file, err := d.FS.Open(name)
-	if err != nil {
-		return nil, err
+// nextData skips the hole at an offset of a file, if the system reports one.
+func nextData(file *os.File, at, size int64) int64 {
+	if runtime.GOOS != "linux" {
+		return at
 	}
-	return meteredFile{file, d.meter}, nil
+	next, err := file.Seek(at, linuxSeekData)
+	if errors.Is(err, syscall.ENXIO) { // no data follow
+		return size
+	}
+	return max(at, next)
 }
+
+// copyPattern matches the temporary directories with copies of the store of a data directory.
+func copyPattern(dir string) string {
+	path, _ := filepath.Abs(dir) // without a working directory, dir cannot be opened either
+	return fmt.Sprintf("tidelock-%.8x-*", sha256.Sum256([]byte(path)))
+}
+
+// removeCopies removes the copies that killed commands have left. The caller holds the lock of the
+// data directory, so no command uses one.
+func removeCopies(dir string) {
+	names, _ := fs.Glob(os.DirFS(os.TempDir()), copyPattern(dir)) // the pattern is valid
+	for _, name := range names {
+		_ = os.RemoveAll(filepath.Join(os.TempDir(), name)) // it may be that of another user
+	}
+}
+
+// dataFS is a file system without the files that the operating system creates by itself, which the
+// user may not be allowed to read.
+type dataFS struct{ fs.FS }
 
 // ReadDir implements fs.ReadDirFS.
 func (d dataFS) ReadDir(name string) ([]fs.DirEntry, error) {

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -94,7 +95,7 @@ func openInPlace(
 	fsys vfs.FS, dir string, owner nodedir.Identity, stores Stores,
 ) (d *Data, err error) {
 	if owner.Store != defaults.Store {
-		return openOn(fsys, lockToRead, dir, "", stores)
+		return openOn(context.Background(), fsys, lockToRead, dir, "", stores)
 	}
 	d = &Data{Node: owner.Node}
 	if d.lock, err = Lock(dir); err != nil {

@@ -73,7 +73,7 @@ func TestDamageIsNamedWithItsFile(t *testing.T) {
 		wantDamage(t, what+": started", startBriefly(t, d), named, c.start)
 		_, err := Examine(d.Dir, nil)
 		wantDamage(t, what+": examined", err, named, c.look)
-		if stopped, err := Open(d.Dir, nil); err == nil {
+		if stopped, err := Open(t.Context(), d.Dir, nil); err == nil {
 			if err := stopped.Close(); err != nil {
 				t.Error(err)
 			}

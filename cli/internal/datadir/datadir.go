@@ -6,6 +6,7 @@ package datadir
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -42,21 +43,22 @@ type Data struct {
 
 // Open opens a data directory. Errors: exit.ErrUsage if it is not a data directory, or is that of a
 // running node; core.ErrCorrupt. Like a node, it corrects a flipped bit in a small file, but only
-// in memory.
-func Open(dir string, stores Stores) (*Data, error) {
-	return openOn(nodedir.Corrected(vfs.OS()), lockToRead, dir, "", stores)
+// in memory. The end of ctx ends the copying of the store.
+func Open(ctx context.Context, dir string, stores Stores) (*Data, error) {
+	return openOn(ctx, nodedir.Corrected(vfs.OS()), lockToRead, dir, "", stores)
 }
 
 // open is Open with some way to lock. The name of the store may end in suffix.
 func open(
 	acquire func(vfs.FS, string) (io.Closer, error), dir, suffix string, stores Stores,
 ) (*Data, error) {
-	return openOn(vfs.OS(), acquire, dir, suffix, stores)
+	return openOn(context.Background(), vfs.OS(), acquire, dir, suffix, stores)
 }
 
 // openOn is open with the file system from which the small files are read.
 func openOn(
-	fsys vfs.FS, acquire func(vfs.FS, string) (io.Closer, error), dir, suffix string, stores Stores,
+	ctx context.Context, fsys vfs.FS, acquire func(vfs.FS, string) (io.Closer, error),
+	dir, suffix string, stores Stores,
 ) (*Data, error) {
 	owner, err := readOwner(fsys, dir)
 	if err != nil {
@@ -66,7 +68,7 @@ func openOn(
 	if d.lock, err = acquire(fsys, dir); err != nil {
 		return nil, err
 	}
-	if err = d.openStore(fsys, owner, dir, suffix); err == nil {
+	if err = d.openStore(ctx, fsys, owner, dir, suffix); err == nil {
 		err = d.checkPresent(dir, owner)
 	} else if errors.Is(err, fs.ErrNotExist) {
 		err = cmp.Or(checkLost(fsys, dir, owner), err)
@@ -138,15 +140,17 @@ func lockAny(fsys vfs.FS, dir string) (io.Closer, error) {
 	lock, err := nodedir.Lock(fsys, dir)
 	if errors.Is(err, vfs.ErrLocked) {
 		err = exit.Mark(err, exit.ErrUsage)
+	} else if err == nil {
+		removeCopies(dir)
 	}
 	return lock, err
 }
 
 func (d *Data) openStore(
-	fsys vfs.FS, owner nodedir.Identity, dir, suffix string,
+	ctx context.Context, fsys vfs.FS, owner nodedir.Identity, dir, suffix string,
 ) (err error) {
 	d.dir, d.disk = dir, owner.Disk
-	if d.scratch, err = os.MkdirTemp("", "tidelock-"); err != nil {
+	if d.scratch, err = os.MkdirTemp("", copyPattern(dir)); err != nil {
 		return fmt.Errorf("make a directory for a copy: %w", err)
 	}
 	m := migration{owner: owner, scratch: d.scratch, stores: d.stores}
@@ -154,7 +158,7 @@ func (d *Data) openStore(
 	if _, err := os.Stat(path + suffix); err == nil {
 		path += suffix
 	}
-	if d.Store, err = m.openCopy(owner.Store, path); err != nil {
+	if d.Store, err = m.openCopy(ctx, owner.Store, path); err != nil {
 		return fmt.Errorf("open %v: %w", Place{owner.Store, dir}, err)
 	}
 	if own, ok := d.Store.(core.SnapshotStore); ok {

@@ -153,7 +153,7 @@ func (m *migration) run(ctx context.Context) (r migrate.Report, err error) {
 			return r, fmt.Errorf("mark the stores: %w", err)
 		}
 	}
-	src, err := m.openCopy(m.from.Store, m.from.path())
+	src, err := m.openCopy(ctx, m.from.Store, m.from.path())
 	if err != nil {
 		return r, fmt.Errorf("open %v: %w", m.from, err)
 	}
@@ -211,7 +211,7 @@ func (m *migration) compare(ctx context.Context, src core.Store) (migrate.Report
 	if checkEmpty(m.to.path()) == nil {
 		return migrate.Compare(ctx, src, metered(m.meter, "reading the log", src))
 	}
-	dst, err := m.openCopy(m.to.Store, m.to.path())
+	dst, err := m.openCopy(ctx, m.to.Store, m.to.path())
 	if err != nil {
 		return migrate.Report{}, fmt.Errorf("open %v: %w", m.to, err)
 	}

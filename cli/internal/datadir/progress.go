@@ -1,8 +1,6 @@
 package datadir
 
 import (
-	"io/fs"
-
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -34,17 +32,4 @@ func (s meteredStore) Entries(
 		s.meter.Add(int64(len(entries) - len(dst)))
 	}
 	return entries, err
-}
-
-// meteredFile counts the bytes that are read from a file.
-type meteredFile struct {
-	fs.File
-	meter *progress.Meter
-}
-
-// Read implements fs.File.
-func (f meteredFile) Read(p []byte) (int, error) {
-	n, err := f.File.Read(p)
-	f.meter.Add(int64(n))
-	return n, err
 }

@@ -208,7 +208,7 @@ func TestRecoveryIsFinished(t *testing.T) {
 // checkRecovered looks at the log that goes on.
 func checkRecovered(t *testing.T, dir string, plan Recovery) {
 	t.Helper()
-	data, err := Open(dir, nil)
+	data, err := Open(t.Context(), dir, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -193,7 +194,7 @@ func (d *Data) remains(
 	owner nodedir.Identity, dir string, runs nodedir.Runs,
 ) (last core.Position, members core.Membership, err error) {
 	others := len(runs.Heard)
-	if err = d.openStore(vfs.OS(), owner, dir, ""); err == nil {
+	if err = d.openStore(context.Background(), vfs.OS(), owner, dir, ""); err == nil {
 		var state core.State
 		if state, err = d.Store.State(core.DefaultGroup); err == nil {
 			last = state.Last

@@ -63,7 +63,7 @@ func withReplicas(t *testing.T, dir string) string {
 // another. It reports whether the replicas have their votes.
 func wantGroups(t *testing.T, dir string, want ...core.GroupID) (haveVotes bool) {
 	t.Helper()
-	data, err := Open(dir, nil)
+	data, err := Open(t.Context(), dir, nil)
 	noError(t, err)
 	defer data.Close()
 	if got, err := data.Store.Groups(); err != nil || !slices.Equal(got, want) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -48,9 +49,12 @@ type RestoreRequest struct {
 	// At is the time that the user has asked for, if any. The node keeps it for machine restore.
 	At time.Time
 
-	Store, Machine               string // names of plugins
-	StoreOptions, MachineOptions map[string]string
-	Env                          plugins.Env // for both plugins, except Dir
+	Store, Machine string // names of plugins; an empty Machine is that of the backup
+	StoreOptions   map[string]string
+	MachineOptions func(plugin string) map[string]string // nil: the defaults
+	Env            plugins.Env                           // for both plugins, except Dir
+
+	of backup.Meta // as the default machine
 }
 
 // Restored is the result of Restore.
@@ -71,7 +75,8 @@ type Restored struct {
 	// Machines are those in the backup's machine directory, which the new cluster does not have.
 	Machines []string
 
-	notes []string // the lines of nodedir.UnrestoredName
+	plugin string   // of the machine
+	notes  []string // the lines of nodedir.UnrestoredName
 }
 
 // Restore creates the data directory of a node of a new cluster from a backup. It first reads the
@@ -102,7 +107,10 @@ func Restore(r RestoreRequest) (Restored, error) {
 		done.Meta.Time -= int64(done.SetBack)
 	}
 	done.Ahead = time.Duration(max(done.Meta.Time-meta.Taken, 0))
-	r.Env.Dir = Place{r.Store, r.Dir}.path()
+	r.Env.Dir, r.of = Place{r.Store, r.Dir}.path(), meta
+	if meta.Name != "" { // its script now runs in the plugin of the nodes
+		r.of = backup.Meta{}
+	}
 	return done, r.create(&done)
 }
 
@@ -125,7 +133,7 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 	if err == nil {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
 		owner.After = done.History // the first leader begins the new history
-		owner.RestoredLevel, owner.Machine, owner.Forming = done.Level, r.Machine, r.IsForming
+		owner.RestoredLevel, owner.Machine, owner.Forming = done.Level, done.plugin, r.IsForming
 		if done.History != 0 {
 			owner.RestoredIndex, owner.Earlier = done.Meta.Index, done.Earlier
 		}
@@ -192,6 +200,9 @@ func (r *RestoreRequest) copyBody(snapshots core.Snapshots, done *Restored) erro
 	}
 	if err != nil {
 		out.Abort()
+		if errors.Is(err, machineplugin.ErrNoPlugin) {
+			return err
+		}
 		return fmt.Errorf("copy the state: %w", err)
 	}
 	meta.Size, meta.Checksum, err = out.Commit()
@@ -205,16 +216,9 @@ const headBytes = 8
 // ResetTime, its sessions and keys are then no later than the log: later ones would keep all that
 // follow them from expiring.
 func (r *RestoreRequest) copyChanged(out io.Writer, in io.Reader, done *Restored) error {
-	inner, err := plugins.OpenMachine(r.Machine, r.Env, r.MachineOptions)
+	machine, err := r.loadFrom(in)
 	if err != nil {
 		return err
-	}
-	machine := session.Wrap(inner)
-	if err = machine.Restore(in); err == nil {
-		_, err = io.Copy(io.Discard, in) // the checksums follow the state
-	}
-	if err != nil {
-		return closeAll(err, machine)
 	}
 	if done.SetBack == 0 || len(r.Members.Members) == 1 { // members compare what they have written
 		done.Digest = machine.Digest()
@@ -235,25 +239,26 @@ func (r *RestoreRequest) copyChanged(out io.Writer, in io.Reader, done *Restored
 
 // load restores the machine from the snapshot, as the node will, and completes done.
 func (r *RestoreRequest) load(snapshots core.Snapshots, done *Restored) error {
-	inner, err := plugins.OpenMachine(r.Machine, r.Env, r.MachineOptions)
+	body, err := snapshots.Open(core.DefaultGroup, done.Meta.Position)
 	if err != nil {
 		return err
 	}
-	machine := session.Wrap(inner)
-	body, err := snapshots.Open(core.DefaultGroup, done.Meta.Position)
-	if err != nil {
-		return closeAll(err, machine)
-	}
 	r.Meter.Step("loading the state", body.Size(), progress.Bytes)
-	err = machine.Restore(io.TeeReader(io.NewSectionReader(body, 0, body.Size()), r.Meter))
-	if err == nil {
-		done.Digest = cmp.Or(done.Digest, machine.Digest())
-		done.HasAccess = machine.Access().Policy.Enabled
-		if lua, ok := inner.(*scripting.Machine); ok {
-			_, done.HasCalls = lua.Outbox()
-		}
+	machine, err := r.loadFrom(io.TeeReader(io.NewSectionReader(body, 0, body.Size()), r.Meter))
+	if err != nil {
+		return closeAll(err, body)
 	}
-	return closeAll(err, body, machine)
+	done.Digest, done.plugin = cmp.Or(done.Digest, machine.Digest()), machine.Plugin
+	done.HasAccess = machine.Access().Policy.Enabled
+	if lua, ok := machine.Inner().(*scripting.Machine); ok {
+		_, done.HasCalls = lua.Outbox()
+	}
+	return closeAll(nil, body, machine)
+}
+
+func (r *RestoreRequest) loadFrom(state io.Reader) (machineplugin.Machine, error) {
+	choice := machineplugin.Choice{Name: r.Machine, Options: r.MachineOptions}
+	return choice.Load(r.of, state, r.Env, nil)
 }
 
 // The notes about outside calls after a restore; see outbox.IsPaused.

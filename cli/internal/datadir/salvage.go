@@ -23,7 +23,7 @@ import (
 func Salvage(dir string, stores Stores) (*Data, error) {
 	owner, err := readOwner(nodedir.Corrected(vfs.OS()), dir)
 	if err != nil || owner.Store != defaults.Store {
-		return Open(dir, stores)
+		return Open(context.Background(), dir, stores)
 	}
 	d := &Data{Node: owner.Node, Cluster: owner.Cluster, Machine: owner.Machine}
 	d.dir, d.disk = dir, owner.Disk

@@ -104,8 +104,8 @@ func (c *collection) read(r io.Reader, path string) error {
 		return damage
 	}
 	if errors.Is(err, core.ErrCorrupt) {
-		return fmt.Errorf("only the state of a script can be exported, and the machine is %q: %s",
-			meta.Machine, err.Error())
+		return fmt.Errorf("only the state of a script can be exported, and the machine is %q",
+			cmp.Or(meta.Machine, meta.Plugin))
 	}
 	return err
 }

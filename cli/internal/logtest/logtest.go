@@ -37,7 +37,7 @@ func New(t *testing.T, script string) *Log {
 		Members: []core.Member{{ID: 1, Role: core.Voter, Addr: "a:1", Disk: 1}}, Placed: true,
 	}.AtLevel(core.NewestFeatureLevel())
 	var err error
-	l.Player, err = moment.NewPlayer(defaults.Machine, nil, core.DefaultGroup)
+	l.Player, err = moment.NewPlayer(defaults.Machine, core.DefaultGroup)
 	l.check(err)
 	t.Cleanup(func() { l.check(l.Player.Close()) })
 	members, err := l.members.AppendBinary(nil)
@@ -123,7 +123,7 @@ func (l *Log) Dir(layout Layout) string {
 // save writes the state after an entry as a snapshot.
 func (l *Log) save(dir string, at core.Index) core.SnapshotMeta {
 	l.t.Helper()
-	p, err := moment.NewPlayer(defaults.Machine, nil, core.DefaultGroup)
+	p, err := moment.NewPlayer(defaults.Machine, core.DefaultGroup)
 	l.check(err)
 	defer p.Close()
 	for i := range at {

@@ -1,11 +1,12 @@
 package moment
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"runtime"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/backup"
@@ -18,44 +19,37 @@ type Player struct {
 	*session.Machine
 	// At has the position, the time and the membership of the state.
 	At core.SnapshotMeta
+	// Plugin is the name of the machine's plugin.
+	Plugin string
 
-	plugin  string
 	results []core.Result
 	lua     *scripting.Machine // the inner machine; nil: that is another
 }
 
 // NewPlayer returns a player with an empty machine of a plugin, for the log of a group.
-func NewPlayer(plugin string, options map[string]string, g core.GroupID) (*Player, error) {
-	inner, err := plugins.OpenMachine(plugin, plugins.Env{}, options)
-	if err != nil {
-		return nil, err
-	}
-	lua, ok := inner.(*scripting.Machine)
-	if ok {
-		lua.UseGroup(g)
-	}
-	return &Player{Machine: session.Wrap(inner), plugin: plugin, lua: lua}, nil
+func NewPlayer(plugin string, g core.GroupID) (*Player, error) {
+	return Load(machineplugin.Choice{Name: plugin}, backup.Meta{Group: g}, nil)
 }
 
-// Begin gives the machine the state of a snapshot. open is nil if that has no body.
-func (p *Player) Begin(base core.SnapshotMeta, open func() (io.ReadCloser, error)) error {
+// Load returns a player with the state of a snapshot, in the plugin that the state belongs to. body
+// is nil if the snapshot has none. Errors: those of machineplugin.Choice.Load.
+func Load(c machineplugin.Choice, meta backup.Meta, body io.Reader) (*Player, error) {
+	base, p := meta.Snapshot, new(Player)
 	p.At = core.SnapshotMeta{Position: base.Position, Time: base.Time, Membership: base.Membership}
-	p.SetLevel(base.Membership.FeatureLevel())
-	if open == nil {
-		return nil
+	m, err := c.Load(meta, body, plugins.Env{}, func(m *session.Machine) {
+		if p.lua, _ = m.Inner().(*scripting.Machine); p.lua != nil {
+			p.lua.UseGroup(max(meta.Group, core.DefaultGroup))
+		}
+		m.SetLevel(base.Membership.FeatureLevel())
+	})
+	if errors.Is(err, machineplugin.ErrNoPlugin) {
+		return nil, err
+	} else if err != nil {
+		return nil, fmt.Errorf("restore snapshot %v: %w", base.Position, err)
 	}
-	body, err := open()
-	if err != nil {
-		return err
-	}
-	defer body.Close() // it is only read
-	in := &recording{Reader: body}
-	if err = p.Restore(in); err == nil {
-		_, err = io.Copy(io.Discard, in) // a checksum may follow the state
-	}
-	if err != nil {
-		err = cmp.Or(in.err, err) // a machine may take a timeout for damage
-		return fmt.Errorf("restore snapshot %v in machine %s: %w", base.Position, p.plugin, err)
+	p.Machine, p.Plugin = m.Machine, m.Plugin
+	if body == nil {
+		return p, nil
 	}
 	p.SetLevel(base.Membership.FeatureLevel())
 	contract := session.ContractOf(p.Inner())
@@ -65,7 +59,7 @@ func (p *Player) Begin(base core.SnapshotMeta, open func() (io.ReadCloser, error
 	if m := contract.Timed; m != nil {
 		m.Resume(base.Time)
 	}
-	return nil
+	return p, nil
 }
 
 // Free is Close that frees the memory of the state at once. Nothing may read the state afterwards.
@@ -75,21 +69,6 @@ func (p *Player) Free() error {
 	}
 	defer runtime.GC()
 	return p.Close()
-}
-
-// recording keeps the first error of a reader, other than io.EOF.
-type recording struct {
-	io.Reader
-	err error
-}
-
-// Read implements io.Reader.
-func (r *recording) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	if err != io.EOF {
-		r.err = cmp.Or(r.err, err)
-	}
-	return n, err
 }
 
 // Play applies the next entry.
@@ -118,7 +97,7 @@ func (p *Player) Results() []core.Result { return p.results }
 
 // Describe returns m with what the state says of itself, for WriteBackup.
 func (p *Player) Describe(m backup.Meta) backup.Meta {
-	m.Snapshot = p.At
+	m.Snapshot, m.Plugin = p.At, p.Plugin
 	if named, ok := p.Inner().(fmt.Stringer); ok {
 		m.Machine = named.String()
 		m.Machine = m.Machine[:min(len(m.Machine), backup.MaxNameBytes)]

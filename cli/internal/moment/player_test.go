@@ -8,12 +8,14 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
 func TestTimeoutInASnapshotIsNoDamage(t *testing.T) {
-	p, err := NewPlayer(defaults.Machine, nil, core.DefaultGroup)
+	p, err := NewPlayer(defaults.Machine, core.DefaultGroup)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,12 +29,13 @@ func TestTimeoutInASnapshotIsNoDamage(t *testing.T) {
 	if _, err := state.WriteTo(&body); err != nil {
 		t.Fatal(err)
 	}
-	for n := range body.Len() {
-		head := bytes.NewReader(body.Bytes()[:n])
-		cut := io.NopCloser(io.MultiReader(head, iotest.ErrReader(context.DeadlineExceeded)))
-		err := p.Begin(core.SnapshotMeta{}, func() (io.ReadCloser, error) { return cut, nil })
+	plugins := []string{defaults.Machine, ""}
+	for n := range 2 * body.Len() {
+		head := bytes.NewReader(body.Bytes()[:n/2])
+		cut := io.MultiReader(head, iotest.ErrReader(context.DeadlineExceeded))
+		_, err := Load(machineplugin.Choice{}, backup.Meta{Plugin: plugins[n%2]}, cut)
 		if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, core.ErrCorrupt) {
-			t.Fatalf("after %d bytes: got %v, want the timeout", n, err)
+			t.Fatalf("after %d bytes: got %v, want the timeout", n/2, err)
 		}
 	}
 }

@@ -10,20 +10,19 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/machineplugin"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/core/quote"
-	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
-// Options are the options of Open and Save. The zero value is for a Lua machine, and prints
-// nothing.
+// Options are the options of Open and Save. The zero value takes the plugin from the spans, and
+// prints nothing.
 type Options struct {
-	Machine        string // the plugin
-	MachineOptions map[string]string
-	Meter          *progress.Meter
-	Warnings       io.Writer // gets a line for each unreadable span, and for a missing digest
+	Machine  machineplugin.Choice
+	Meter    *progress.Meter
+	Warnings io.Writer // gets a line for each unreadable span, and for a missing digest
 
 	// Copies is the number of machines of this size that the caller holds at once. Zero means one.
 	Copies int
@@ -149,10 +148,13 @@ func open(ctx context.Context, spans []Span, m Moment, o Options, memory *gauge)
 		if err := r.checkNeed(s); err != nil {
 			return nil, err
 		}
-		p, err := NewPlayer(cmp.Or(o.Machine, defaults.Machine), o.MachineOptions,
-			max(s.Meta.Group, core.DefaultGroup))
+		p, err := r.load(s)
 		if err != nil {
-			return nil, err
+			s.Last = 0 // it covers nothing
+			if r.isFinal(s, err) {
+				return nil, cmp.Or(memory.err, s.outage(), err)
+			}
+			continue
 		}
 		isDone, err := r.try(p, s)
 		if err == nil {
@@ -236,10 +238,6 @@ func (r *replay) avoidsDamage(s *Span) bool {
 
 // try replays a span up to the moment. After an error, isDone is false if another span may succeed.
 func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
-	if err := p.Begin(s.Meta.Snapshot, r.metered(s)); err != nil {
-		s.Last = 0 // it covers nothing
-		return r.isFinal(s, err), err
-	}
 	if s.Convert != nil {
 		s.Convert(p.Machine)
 	}
@@ -279,24 +277,25 @@ func (r *replay) play(p *Player, e *core.Entry) error {
 	return cmp.Or(r.ctx.Err(), r.memory.check())
 }
 
-// metered returns Span.Body, with a step of the meter and checks of the memory.
-func (r *replay) metered(s *Span) func() (io.ReadCloser, error) {
+// load loads the base of a span, with a step of the meter and checks of the memory.
+func (r *replay) load(s *Span) (*Player, error) {
+	o := r.options
 	if s.Body == nil {
-		return nil
+		return Load(o.Machine, s.Meta, nil)
 	}
-	return func() (io.ReadCloser, error) {
-		r.options.Meter.Step("loading a snapshot", s.Meta.Snapshot.Size, progress.Bytes)
-		body, err := s.Body()
-		return struct {
-			io.Reader
-			io.Closer
-		}{io.TeeReader(body, io.MultiWriter(r.options.Meter, r.memory)), body}, err
+	o.Meter.Step("loading a snapshot", s.Meta.Snapshot.Size, progress.Bytes)
+	body, err := s.Body()
+	if err != nil {
+		return nil, err
 	}
+	defer body.Close() // it is only read
+	return Load(o.Machine, s.Meta, io.TeeReader(body, io.MultiWriter(o.Meter, r.memory)))
 }
 
 // isFinal notes an error of a span, and reports whether every other span would have it too.
 func (r *replay) isFinal(s *Span, err error) bool {
-	if r.ctx.Err() != nil || core.IsDenied(err) || r.memory.err != nil || s.outage() != nil {
+	isRefused := core.IsDenied(err) || errors.Is(err, machineplugin.ErrNoPlugin)
+	if r.ctx.Err() != nil || isRefused || r.memory.err != nil || s.outage() != nil {
 		return true
 	}
 	r.failure = cmp.Or(r.failure, err)

@@ -61,7 +61,7 @@ func (o opener) replayDefault(
 		again.Reader, again.Closer = file, file
 		return &again, nil
 	})
-	c.Default.Bytes = b.Bytes
+	c.Default.Bytes, c.Plugin = b.Bytes, b.Replayed.Meta.Plugin
 	return *b.Replayed, nil
 }
 

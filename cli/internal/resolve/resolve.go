@@ -49,6 +49,9 @@ type Cluster struct {
 	Words string
 	// URL names a scheduled backup of the history of Default; empty: the source is no URL.
 	URL string
+	// Plugin has replayed Default, whose backup may be of a format that cannot name it; empty:
+	// Default is no replay.
+	Plugin string
 
 	close func()
 }

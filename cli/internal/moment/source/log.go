@@ -20,8 +20,6 @@ type Log struct {
 	Spans []moment.Span
 	// Committed is the last entry that is known to be committed.
 	Committed core.Index
-	// Plugin is the machine that a data directory records for its node; empty: none is recorded.
-	Plugin string
 
 	store   store        // of Request.AsStored; nil: of another request, or an archive
 	state   core.State   // of store

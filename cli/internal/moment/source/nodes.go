@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/backup"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
 // store is the log of a machine on a running or stopped node.
@@ -130,8 +131,20 @@ func openNode(ctx context.Context, o connect.Options, machine string) (log *Log,
 		session.Close()
 		return nil, err
 	}
+	status, _ := from.Refresh() // a user may lack the right; the snapshots then tell the plugin
+	for i := range log.Spans {
+		log.Spans[i].Meta.Plugin = pluginIn(status, machine)
+	}
 	log.close, log.backups = session.Close, adviser.backups
 	return log, nil
+}
+
+// pluginIn returns the plugin of the default machine, if that is meant and the node reports it.
+func pluginIn(s core.NodeStatus, machine string) string {
+	if machine != "" || s.Flags == nil {
+		return ""
+	}
+	return cmp.Or(s.Flags["machine"], defaults.Machine)
 }
 
 // openRunning returns the spans of all replicas that answer, or of Options.Target. They have taken
@@ -154,6 +167,7 @@ func openRunning(ctx context.Context, o connect.Options, machine string) (*Log, 
 	for n, log := range logs {
 		s := log.Status
 		meta := backup.Meta{Cluster: s.Cluster, Node: s.Node, Name: machine, History: historyIn(s)}
+		meta.Plugin = pluginIn(s, machine)
 		var idleAt int64
 		g, _ := s.Group(core.DefaultGroup)
 		if g.Quarantined != nil && len(spans) > 0 { // its snapshot may be wrong

@@ -107,7 +107,7 @@ func (r Request) Open(ctx context.Context, m Machine, o moment.Options) (log *Lo
 	case r.IsURL():
 		log, err = r.openArchive(ctx, m, o)
 	default:
-		log, err = r.openStopped(m.Name, o)
+		log, err = r.openStopped(ctx, m.Name, o)
 	}
 	if err != nil {
 		return nil, err

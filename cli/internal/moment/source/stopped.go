@@ -2,6 +2,7 @@ package source
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"os"
@@ -15,7 +16,6 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
 // stoppedNode is the log of a machine in a data directory.
@@ -26,24 +26,26 @@ type stoppedNode struct {
 }
 
 // openStopped returns the log of a machine in a data directory.
-func (r Request) openStopped(machine string, o moment.Options) (*Log, error) {
+func (r Request) openStopped(ctx context.Context, machine string, o moment.Options) (*Log, error) {
 	if info, err := os.Stat(r.path); !r.AsStored && (r.path == "-" || err == nil && !info.IsDir()) {
 		return nil, exit.Usagef("%s is a backup of one moment; --at and --before need a running "+
 			"cluster, the URL of scheduled backups, or the data directory of a stopped node", r.path)
 	}
 	warnings := cmp.Or(o.Warnings, io.Discard)
-	node, err := r.openWith(datadir.Open, machine, warnings)
+	node, err := r.openWith(func(dir string, stores datadir.Stores) (*datadir.Data, error) {
+		return datadir.Open(ctx, dir, stores)
+	}, machine, warnings)
 	if r.AsStored && errors.Is(err, core.ErrCorrupt) {
 		node, err = r.openDamaged(machine, err, warnings)
 	}
 	if err != nil {
 		return nil, err
 	}
-	log, err := r.readStopped(node, machine, o.Machine, warnings)
+	log, err := r.readStopped(node, machine, warnings)
 	if err != nil {
 		return nil, errors.Join(err, node.Close())
 	}
-	log.Plugin, log.stopped = node.Machine, node
+	log.stopped = node
 	log.close = func() { _ = node.Close() } // it was only read
 	if d, ok := node.digest(r.path, log.Spans); ok {
 		if !r.AsStored && d.Index > log.Committed {
@@ -70,19 +72,18 @@ func (l *Log) commit(index core.Index, time int64) {
 
 // readStopped returns the spans of a data directory.
 func (r Request) readStopped(
-	node *stoppedNode, machine, plugin string, warnings io.Writer,
+	node *stoppedNode, machine string, warnings io.Writer,
 ) (_ *Log, err error) {
 	meta := backup.Meta{Cluster: core.ClusterIDOf(node.Cluster), Node: node.Node, Name: machine}
+	if machine == "" {
+		meta.Plugin = node.Machine
+	}
 	meta.History, err = datadir.HistoryOf(r.path, node.group)
 	if r.AsStored { // which reads what it can
 		if flipped := datadir.FindFlippedBit(r.path); flipped != nil {
 			quote.Fprintf(warnings, "warning: %v\n", flipped)
 		}
 		return storedLog(node, meta)
-	}
-	plugin = cmp.Or(plugin, defaults.Machine)
-	if machine == "" && cmp.Or(node.Machine, plugin) != plugin {
-		err = exit.Usagef("the data of %s belong to machine %s, not %s", r.path, node.Machine, plugin)
 	}
 	if err != nil {
 		return nil, err
