@@ -131,7 +131,8 @@ func (m *machine) Restore(r io.Reader) error {
 		return corrupt(errors.New("it does not match its digest"))
 	}
 	if m.state, err = m.codec.DecodeOlder(rest[8:], m.initial); err != nil {
-		return fmt.Errorf("the state of machine %s does not fit its Go type: %w", m.description.Name, err)
+		return fmt.Errorf("the state of machine %s does not fit its Go type: %w; run the binary that "+
+			"has written the snapshot, or a later one", m.description.Name, err)
 	}
 	return m.save() // the type may have gained fields
 }
