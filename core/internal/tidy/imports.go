@@ -194,6 +194,7 @@ var arrows = []arrow{
 	{"scripting", []string{"core!", "core/access", "core/msgpack", "core/garbage"}, true},
 	{"cli", []string{"core", "plugins", "transport", "persist", "scripting"}, true},
 	{"examples/stock", []string{"cli!", "core!", "plugins", "scripting"}, false},
+	{"examples/visits", []string{"cli!", "core!", "plugins", "scripting", "transport/secure"}, false},
 	{"examples", []string{"core", "plugins", "transport", "persist", "scripting"}, true},
 }
 
