@@ -27,7 +27,8 @@ func New(env connect.Env) *cli.Command {
 			"followed by a row for each node. LAG is the number of committed entries that the node\n"+
 			"has not applied yet, and how much older its state is. CONTACT is the time since it\n"+
 			"last heard from the leader. The exit code is 0 if the cluster is healthy, 5 if not\n"+
-			"(cluster why shows the reason), and 2 if no node answers.\n\n"+
+			"(cluster why shows the reason), and 2 if no node answers. With three or more voters,\n"+
+			"it is also 5 while a machine that is set to three or more replicas tolerates no failure.\n\n"+
 			"  raft-client cluster status\n"+
 			"  raft-client cluster status --output json",
 		Run)
@@ -50,7 +51,7 @@ func Run(ctx context.Context, o connect.Options) error {
 	if err == nil {
 		err = diagnose.Reachable(nodes)
 	}
-	if err == nil && !s.Healthy {
+	if fails := !s.Healthy || len(s.Fragile) > 0; err == nil && fails {
 		err = exit.ErrUnhealthy
 	}
 	return exit.Reported(err)
@@ -86,7 +87,11 @@ func printOverview(w io.Writer, s diagnose.Overview) error {
 		}
 		text += line
 	}
-	if len(s.Findings) > 0 {
+	if len(s.Fragile) > 0 {
+		weak := diagnose.Hazard{Reason: "no failure is tolerated", Machines: s.Fragile}
+		text += quote.Sprintf("do not stop a voter; %s\n", weak.String())
+	}
+	if len(s.Findings)+len(s.Fragile) > 0 {
 		text += "see raft-client cluster why for details\n"
 	}
 	_, err := io.WriteString(w, text)
@@ -98,14 +103,18 @@ func cellsOf(r diagnose.Row) []string {
 	if r.Node != 0 {
 		node = fmt.Sprint(r.Node)
 	}
+	role := r.Role
+	if r.Drained {
+		role = "drained " + role
+	}
 	problem := cmp.Or(strings.Join(r.Problems, ","), r.Error, "-")
 	if r.Role == "unreachable" || r.Role == "stranger" || r.Role == "waiting" {
 		if len(r.Problems) > 0 && r.Error != "" {
 			problem += ": " + r.Error
 		}
-		return []string{node, r.Role, "-", "-", "-", "-", "-", problem}
+		return []string{node, role, "-", "-", "-", "-", "-", problem}
 	}
-	role, lag, contact := r.Role, fmt.Sprint(r.LagEntries), "-"
+	lag, contact := fmt.Sprint(r.LagEntries), "-"
 	switch {
 	case r.Member == "voter" && r.Outgoing:
 		role += " (old and new voter)"

@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
@@ -56,6 +57,59 @@ func TestHealthyClusterIsAHeadlineAndATable(t *testing.T) {
 		"4     follower (learner)  3     20      20       0      50ms     -")
 }
 
+// withShop is clusterForTest with a machine that has one replica, and with node 4 drained.
+func withShop(wanted int) *connecttest.Cluster {
+	cluster := clusterForTest()
+	for _, n := range cluster.Nodes {
+		n.Groups[0].FeatureLevel = core.LevelDirectory
+		n.Groups[0].Members[n.Node-1].FeatureLevel = core.LevelDirectory
+	}
+	shop := core.GroupStatus{Group: 10, Role: "leader", Term: 1, Leader: 1, LastIndex: 1,
+		Members: []core.MemberStatus{{ID: 1, Role: "voter"}}}
+	cluster.Value = json.RawMessage(directory.Encode(directory.Census{
+		Directory: &directory.Directory{
+			Index: 1, Nodes: []directory.Node{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4, Draining: true}},
+			Groups: []*directory.Group{
+				{ID: 10, Name: "shop", State: directory.Ready, Replicas: []core.NodeID{1}, Wanted: wanted},
+			},
+		},
+		Nodes: []directory.Holding{
+			{Node: 1, Replicas: []directory.Replica{{GroupStatus: shop}}}, {Node: 2}, {Node: 3}, {Node: 4},
+		},
+	}))
+	return cluster
+}
+
+func TestMachineThatShouldTolerateAFailureDecidesTheExitCode(t *testing.T) {
+	for _, c := range []struct {
+		wanted       int
+		code         exit.Code
+		output, part string
+	}{
+		{0, exit.OK, "table", "the weakest tolerates 0 failures\n"},
+		{3, exit.Unhealthy, "table", "\ndo not stop a voter; no failure is tolerated: machine shop\n"},
+		{3, exit.Unhealthy, "json", `"fragile":["shop"]`},
+		{3, exit.Unhealthy, "json", `{"healthy":true`},
+	} {
+		cluster := withShop(c.wanted)
+		got := cluster.Run(t, New, "", "status", "--endpoints", endpoints, "--output", c.output)
+		if got.Code != c.code || !strings.Contains(got.Out, c.part) {
+			t.Errorf("%d wanted replicas: got %+v, want code %d and %q", c.wanted, got, c.code, c.part)
+		}
+	}
+}
+
+func TestDrainIsShown(t *testing.T) {
+	for output, want := range map[string]string{
+		"table": "\n4     drained follower (learner) ", "json": `"member":"learner","drained":true`,
+	} {
+		got := withShop(0).Run(t, New, "", "status", "--endpoints", endpoints, "--output", output)
+		if !strings.Contains(got.Out, want) || strings.Count(got.Out, "drained") != 1 {
+			t.Errorf("got %+v, want %q", got, want)
+		}
+	}
+}
+
 func TestAnotherClusterThanTheNamedOneGetsNoVerdict(t *testing.T) {
 	cluster := clusterForTest()
 	for endpoint, n := range cluster.Nodes {
@@ -84,6 +138,7 @@ func TestUnreachableAndQuarantinedNodesAreRows(t *testing.T) {
 			"refused",
 		"3     follower            3     18      18       2, 2s  50ms     quarantined",
 		"4     follower (learner)  3     20      20       0      50ms     -",
+		"do not stop a voter; no failure is tolerated: machine default",
 		"see raft-client cluster why for details")
 	for line := range strings.Lines(got.Out) {
 		if n := len([]rune(line)); n > maxColumns+1 {

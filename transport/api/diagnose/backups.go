@@ -120,7 +120,7 @@ func sharedBackups(v *View) []Finding {
 		f.advise(
 			look("tidelock restore URL --plan").saying("list the histories at the --backup URL"),
 			do(actFixService, "restart the nodes of the cluster that you keep with a new --backup URL, "+
-				"and keep the old files"))
+				"and keep the old files").stopping())
 		return []Finding{f}
 	}
 	return nil

@@ -136,6 +136,6 @@ func noSnapshots(v *View, r *Replica) *Finding {
 		freeSpace(r.ID).saying("free some space, or fix the cause that the error names"),
 		do(actWait, "the node retries once it has free space, or after the next snapshot interval"))
 	f.adviseIf(persists(), do(actStop, "stop node %d, because few writes make that interval long",
-		r.ID).at(r.ID), start(r.ID))
+		r.ID).at(r.ID).stopping(), start(r.ID))
 	return &f
 }

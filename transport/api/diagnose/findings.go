@@ -51,6 +51,7 @@ func (v *View) Findings() []Finding {
 	v.adviseOnCopies(findings)
 	adviseOnce(findings)
 	for i := range findings {
+		v.gateStops(&findings[i])
 		v.avoidStrangers(&findings[i])
 		v.FitToDiscovery(&findings[i])
 		v.fitToReader(&findings[i])

@@ -68,10 +68,7 @@ func (v *View) explainHealing(f *Finding, r *Replica) {
 
 // healingSuccessor returns a voter that would heal in place of a leader of version 0.7, or nil.
 func (v *View) healingSuccessor() *Replica {
-	canHeal := func(r *Replica) bool {
-		const level = core.LevelExactDrops // a program that supports it also heals
-		return r.Member != nil && max(r.Member.FeatureLevel, r.Member.NewestLevel) >= level
-	}
+	canHeal := func(r *Replica) bool { return r.supports(core.LevelExactDrops) } // both came in 0.8
 	if canHeal(v.Leader) || v.Leader.Group.FeatureLevel < core.LevelParallelMoves {
 		return nil
 	}
@@ -84,6 +81,11 @@ func (v *View) healingSuccessor() *Replica {
 		}
 	}
 	return nil
+}
+
+// supports reports whether the program of a member is known to support a feature level.
+func (r *Replica) supports(level core.FeatureLevel) bool {
+	return r.Member != nil && max(r.Member.FeatureLevel, r.Member.NewestLevel) >= level
 }
 
 // explainVote adds what becomes of the vote of a member that is down. It returns false if
@@ -145,7 +147,8 @@ func healing(v *View) (list []Finding) {
 		} else {
 			f.saw("%d under way; no further move begins once node %d answers", n.Moving, n.Node)
 		}
-		f.advise(do(actWait, "wait, and stop no other node until /safez passes"))
+		gate := v.gate(&f)
+		f.advise(gate.as(actWait).saying("wait; %s", gate.Text))
 		list = append(list, f)
 	}
 	return list

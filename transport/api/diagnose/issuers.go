@@ -86,6 +86,6 @@ func (t keyTrouble) explain(issuer string, f Finding) Finding {
 	f.advise(do(actFixService, "make the issuer %s answer %s with usable keys", issuer,
 		names(t.about)).at(f.Nodes...), askAgain("in 30 s"))
 	f.adviseIf(persists(), do(actReconfigure, "correct url, keys_url or ca_file in [issuer.%s], and "+
-		"restart these nodes one by one; a restart forgets the keys", issuer).at(f.Nodes...))
+		"restart these nodes one by one; a restart forgets the keys", issuer).at(f.Nodes...).stopping())
 	return f
 }

@@ -31,7 +31,7 @@ func notServing(v *View) (list []Finding) {
 				v.adviseOnScript(&f, r)
 			} else {
 				f.advise(do(actFollowError, "remove the cause, and restart node %d if this stays",
-					r.ID).at(r.ID))
+					r.ID).at(r.ID).stopping())
 			}
 			list = append(list, f)
 		}

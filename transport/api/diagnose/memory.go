@@ -93,5 +93,5 @@ func sawMemory(f *Finding, m *core.MemoryStatus) {
 
 // addMemory returns the act of giving a node more memory.
 func addMemory(id core.NodeID) Step {
-	return do(actFixHost, "restart node %d with more memory", id).at(id)
+	return do(actFixHost, "restart node %d with more memory", id).at(id).stopping()
 }

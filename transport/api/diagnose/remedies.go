@@ -47,6 +47,8 @@ type Step struct {
 	Omit    []string      `json:"omit,omitempty"`    // names of flags to take from those of a node
 	Fill    []string      `json:"fill,omitempty"`    // placeholders in Command and Flags
 	File    string        `json:"file,omitempty"`    // to change, on the host of the node
+
+	stops bool // see stopping
 }
 
 // The acts that have a command.
@@ -54,6 +56,8 @@ const (
 	actRun  = "run"  // changes something
 	actLook = "look" // changes nothing, and cures nothing
 	actPlan = "plan" // prints a plan, and the flags that carry it out
+
+	actAwaitSafe = "await_safe" // must pass before each node of the next step is stopped
 )
 
 // The acts of a person.
@@ -168,6 +172,10 @@ func (s Step) as(act string) Step { s.Act = act; return s }
 
 // at sets the nodes of a step. A command runs on their hosts.
 func (s Step) at(nodes ...core.NodeID) Step { s.Nodes = nodes; return s }
+
+// stopping marks a step that may stop a healthy voter. gateStops needs no mark on the acts that
+// only restart a node, unless the finding is an Error.
+func (s Step) stopping() Step { s.stops = true; return s }
 
 // saying sets the words before a command.
 func (s Step) saying(format string, args ...any) Step {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
 var causeFewReplicas = declareCause(cause{
@@ -22,7 +23,7 @@ func fewReplicas(v *View) []Finding {
 	growsItself, isRecovered := false, false
 	for _, m := range v.machines {
 		g := m.group
-		if len(g.Replicas) >= g.Wanted || g.WantedLater && v.undrained() < g.Wanted ||
+		if len(g.Replicas) >= g.Wanted || v.isPostponed(g) ||
 			!v.isLed() || m.Leader == nil || g.IsMoving() || d.HasLost(g.Replicas) {
 			continue
 		}
@@ -64,6 +65,11 @@ func fewReplicas(v *View) []Finding {
 // setReplicas returns the command that chooses the number of replicas of a machine.
 func setReplicas(name string, n int) Step {
 	return run("raft-client machine set %s --replicas %d", name, n)
+}
+
+// isPostponed reports whether the wanted replicas of a machine wait for the cluster to grow.
+func (v *View) isPostponed(g *directory.Group) bool {
+	return g.WantedLater && v.undrained() < g.Wanted
 }
 
 // undrained returns the number of members that are not drained.

@@ -43,6 +43,10 @@ type Overview struct {
 
 	Unchecked []string `json:"unchecked,omitempty"` // as in Report
 	Unsafe    []Hazard `json:"unsafe,omitempty"`    // likewise
+
+	// Fragile has the machines that are set to three or more replicas, and tolerate no failure. It
+	// is empty with fewer than three voters. Unless it is empty, cluster status fails.
+	Fragile []string `json:"fragile,omitempty"`
 }
 
 // Half is the old half of a joint membership, whose majority must agree, too.
@@ -60,6 +64,7 @@ type Row struct {
 	Role       string      `json:"role"`             // as in status, or unreachable, stranger, waiting
 	Member     string      `json:"member,omitempty"` // voter, learner, joining, outgoing
 	Outgoing   bool        `json:"outgoing,omitempty"`
+	Drained    bool        `json:"drained,omitempty"` // it gets no replicas of named machines
 	Term       core.Term   `json:"term"`
 	Commit     core.Index  `json:"commit_index"`
 	Applied    core.Index  `json:"applied_index"`
@@ -76,7 +81,7 @@ func (v *View) Overview() Overview {
 	s := Overview{
 		Healthy: Healthy(findings), Headline: v.Summary(), Voters: len(v.Voters),
 		Majority: v.Voters.Majority(), Spare: v.spareOfAll(), Commit: v.Commit, Findings: findings,
-		Unchecked: v.uncheckedFiles(), Unsafe: v.knownHazards(),
+		Unchecked: v.uncheckedFiles(), Unsafe: v.knownHazards(), Fragile: v.fragile(),
 	}
 	if n := len(v.Outgoing); n > 0 {
 		s.Outgoing = &Half{n, v.Outgoing.Majority()}
@@ -124,6 +129,10 @@ func (v *View) row(r *Replica) Row {
 	line := Row{Node: r.ID, Role: "unreachable", LagMS: -1, ContactMS: -1}
 	if r.Member != nil {
 		line.Member, line.Outgoing = r.Member.Role, r.Member.Outgoing
+	}
+	if v.census != nil && r.Member != nil {
+		n, _ := v.census.Directory.Node(r.ID)
+		line.Drained = n.Draining
 	}
 	if r.Node == nil {
 		line.Error = "its endpoint is unknown"

@@ -39,6 +39,6 @@ func shortHistory(v *View) []Finding {
 	f.advise(do(actWait, "after a log purge, a move of all replicas or a burst of large commands, it "+
 		"is whole again in %v", lacks.Round(time.Second)),
 		do(actFreeSpace, "if it stays short, free space on the disks, or restart the nodes with a "+
-			"higher --history-bytes or a lower --history").at(f.Nodes...))
+			"higher --history-bytes or a lower --history").at(f.Nodes...).stopping())
 	return []Finding{f}
 }

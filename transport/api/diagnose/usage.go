@@ -70,7 +70,7 @@ func (f *Finding) explainDisk(id core.NodeID, d *core.DiskStatus) {
 	if !d.OutOfInodes && u.ReusableBytes >= max(minReusable, u.Log.Bytes/4) {
 		f.saw("%s of the log are free pages, which only later entries can use", inUnits(u.ReusableBytes))
 		f.advise(do(actFreeSpace, "restart node %d: it returns the free pages of its log, if the disk "+
-			"has space for a copy of the others", id).at(id))
+			"has space for a copy of the others", id).at(id).stopping())
 	}
 }
 

@@ -24,6 +24,7 @@ var acts = map[string]act{
 	"wait":         nothing, // as after each remedy
 	"stop_clients": nothing, // tally does not write during a cure
 	"copy_data":    nothing, // see forkWatcher
+	"await_safe":   awaitSafe,
 	"ask_there":    askThere,
 	"log_in":       logIn,
 	"start_node":   startNodes,

@@ -119,8 +119,8 @@ func (o *operator) isOfOthers(f diagnose.Finding) bool {
 	switch {
 	case f.Cause == o.due:
 		return false
-	case f.Cause == fewReplicas: // see restoreReplicas
-		return true
+	case f.Cause == fewReplicas: // see restoreReplicas; a gate cannot wait that long
+		return !o.isHeldUp
 	case f.Cause == "history_short" && !o.isIntact(): // a new replica may have more by now
 		return true
 	case f.Cause == "not_upgraded": // other loads may count on their feature level

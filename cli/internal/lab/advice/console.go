@@ -26,6 +26,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/timers"
 	"github.com/tidelock-raft/tidelock/cli/internal/timezones"
 	"github.com/tidelock-raft/tidelock/cli/log"
+	"github.com/tidelock-raft/tidelock/cli/ready"
 	"github.com/tidelock-raft/tidelock/cli/rejoin"
 	"github.com/tidelock-raft/tidelock/cli/restore"
 	"github.com/tidelock-raft/tidelock/cli/script"
@@ -109,7 +110,7 @@ func rootOf(name string, env connect.Env) *cli.Command {
 	case "tidelock":
 		root.Subcommands = []*cli.Command{
 			recover.New(env), rejoin.New(env.Streams), log.New(env), acceptreplay.New(env.Streams),
-			restore.New(env.Streams),
+			restore.New(env.Streams), ready.New(env.Streams),
 		}
 	case "raft-client":
 		root.Subcommands = append(users.New(env), cluster.New(env), script.New(env), status.New(env),

@@ -35,6 +35,7 @@ type operator struct {
 	refusals map[*host]error // the errors of nodes that its remedies have failed to start
 	way      asking          // of the present report
 	next     *asking         // of the next one, if a remedy has asked for it
+	isHeldUp bool            // a gate has not passed in the present cure
 
 	changed time.Time // when the present cure began, or a remedy last did more than to wait
 	asked   time.Time // when the present report began
@@ -77,7 +78,7 @@ func (o *operator) usesGateway() bool { return !o.mayLose() && o.Authority == ni
 
 // operate asks why and carries out the first remedy, until nothing is wrong.
 func (o *operator) operate() {
-	o.raised, o.tries = map[string]bool{}, map[string]int{}
+	o.raised, o.tries, o.isHeldUp = map[string]bool{}, map[string]int{}, false
 	clear(o.refusals)
 	o.changed = time.Now()
 	maxAsks := asksPerNode * (len(o.known()) + 1)
@@ -219,9 +220,10 @@ func (o *operator) exits() map[*host]error {
 
 // carryOut takes the steps of a remedy, until one fails.
 func (o *operator) carryOut(r diagnose.Remedy) {
-	for i, s := range r.Steps {
+	steps := nodeByNode(r.Steps)
+	for i, s := range steps {
 		o.judge(ruleKept).Succeeds("act "+s.Act, nil)
-		if s.Act == "wait" && i < len(r.Steps)-1 {
+		if s.Act == "wait" && i < len(steps)-1 {
 			o.Pass(settleTime)
 		}
 		var err error
@@ -230,7 +232,7 @@ func (o *operator) carryOut(r diagnose.Remedy) {
 		} else {
 			err = acts[s.Act](o, s)
 		}
-		if s.Act != "wait" {
+		if s.Act != "wait" && s.Act != "await_safe" {
 			o.changed = time.Now()
 		}
 		if err != nil {

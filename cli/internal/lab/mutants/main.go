@@ -74,7 +74,7 @@ var lists = [][]Mutant{
 	timers,
 	deliveries,
 	promises,
-	platform,
+	platform, gate,
 }
 
 // wholeNodes is the package that runs whole nodes in virtual time.

@@ -124,6 +124,8 @@ func (a adviser) take(step diagnose.Step) {
 	case "see_others": // the case does that
 	case "wait":
 		a.Pass(15 * time.Second)
+	case "await_safe":
+		a.AwaitSafe(a.Hosts[0])
 	case "start_new":
 		n := 1
 		if count := moreHosts.FindStringSubmatch(step.Text); count != nil {
