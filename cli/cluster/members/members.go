@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -24,7 +26,8 @@ func New(env connect.Env) *cli.Command {
 			"voters and one of the new voters must agree: an outgoing voter counts only towards the\n"+
 			"old majority, and a voter that stays one towards both.\n\n"+
 			"With discovery, SPARE FOR has the voters whose vote a learner would get if they failed\n"+
-			"or were removed. Of several spares, the leader chooses one for each voter.\n\n"+
+			"or were removed. Of several spares, the leader chooses one for each voter. A drained\n"+
+			"spare takes only the vote in the machine default, and no replica of a named machine.\n\n"+
 			"  raft-client cluster members\n"+
 			"  raft-client cluster members --output json",
 		run)
@@ -40,6 +43,8 @@ type list struct {
 	Zones map[core.NodeID]string `json:"zones,omitempty"` // for nodes that have a zone and answer
 	// Successors has, for each voter, the spare that the leader would promote in its place.
 	Successors map[core.NodeID]core.NodeID `json:"successors,omitempty"`
+	// DrainedSpares are the Successors that take no replicas of named machines, ascending.
+	DrainedSpares []core.NodeID `json:"drained_spares,omitempty"`
 }
 
 func run(ctx context.Context, o connect.Options) error {
@@ -59,7 +64,13 @@ func read(ctx context.Context, o connect.Options) (list, error) {
 	if status.Discovery != nil {
 		l.Successors = status.Discovery.Successors
 	}
-	return l, cmp.Or(err, missing)
+	if err = cmp.Or(err, missing); err != nil || len(l.Successors) == 0 {
+		return l, err
+	}
+	if g.FeatureLevel >= core.LevelDirectory {
+		l.DrainedSpares, err = s.Drained(ctx, slices.Collect(maps.Values(l.Successors)))
+	}
+	return l, err
 }
 
 // Text implements connect.Result.
@@ -134,6 +145,9 @@ func (l list) replacedBy(spare core.NodeID) string {
 		if l.Successors[m.ID] == spare {
 			voters = append(voters, fmt.Sprint(m.ID))
 		}
+	}
+	if slices.Contains(l.DrainedSpares, spare) {
+		return strings.Join(voters, ",") + " (drained: not for named machines)"
 	}
 	return strings.Join(voters, ",")
 }

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
@@ -54,6 +55,26 @@ func TestMembersAreTheLeaders(t *testing.T) {
 	} {
 		if got := cluster.Run(t, New, "", append([]string{"members"}, c.words...)...); got != c.want {
 			t.Errorf("%v: got %+v, want %+v", c.words, got, c.want)
+		}
+	}
+}
+
+func TestDrainedNodeIsNoSpareForNamedMachines(t *testing.T) {
+	leader := node(1, 1, "leader", core.MemberStatus{ID: 1, Role: "voter"},
+		core.MemberStatus{ID: 4, Role: "learner", Addr: "h:9004"})
+	leader.Groups[0].FeatureLevel = core.LevelDirectory
+	leader.Discovery = &core.DiscoveryStatus{Successors: map[core.NodeID]core.NodeID{1: 4}}
+	cluster := &connecttest.Cluster{
+		Nodes: map[string]core.NodeStatus{"h:1": leader},
+		Value: json.RawMessage(`{"nodes":[{"id":1,"draining":true},{"id":4,"draining":true}]}`),
+	}
+	for output, want := range map[string]string{
+		"json":  `"successors":{"1":4},"drained_spares":[4]}` + "\n",
+		"table": "h:9004   1 (drained: not for named machines)\n",
+	} {
+		got := cluster.Run(t, New, "", "members", "--endpoints", "h:1", "--output", output)
+		if !strings.HasSuffix(got.Out, want) {
+			t.Errorf("got %+v, want the end %q", got, want)
 		}
 	}
 }

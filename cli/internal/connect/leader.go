@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -57,6 +59,25 @@ func (s *Session) Zones(ctx context.Context) (core.NodeStatus, map[core.NodeID]s
 		}
 	}
 	return best, zones, nil
+}
+
+// Drained returns the drained nodes among some, in ascending order. It needs no quorum.
+func (s *Session) Drained(ctx context.Context, among []core.NodeID) (ids []core.NodeID, _ error) {
+	list := directory.Request{Verb: directory.List, Stale: true}
+	reply, err := s.administer(ctx, core.RequestDirectory, list)
+	if err != nil {
+		return nil, err
+	}
+	var d directory.Directory
+	if err := json.Unmarshal(reply.Value, &d); err != nil {
+		return nil, fmt.Errorf("decode answer of %s: %w", reply.Endpoint, err)
+	}
+	for _, n := range d.Nodes {
+		if n.Draining && slices.Contains(among, n.ID) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids, nil
 }
 
 func (s *Session) askEndpoints(ctx context.Context) []diagnose.Node {
