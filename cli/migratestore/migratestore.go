@@ -35,7 +35,7 @@ func New(s program.Streams) *cli.Command {
 			"directory of the node; if the two differ, the snapshots are copied, too. The source\n" +
 			"does not change. The target is valid only after it has been read back and compared.\n" +
 			"Both stores take their options as in a node. Then start the node with --store and\n" +
-			"the new name.\n\n" +
+			"the new name. Take one node at a time;\n" + program.StopGate + ".\n\n" +
 			"  tidelock migrate-store --from wal:data/node1 --to pebble:data/node1 --check\n" +
 			"  tidelock migrate-store --from wal:data/node1 --to pebble:data/node1",
 		Flags: append([]cli.Flag{

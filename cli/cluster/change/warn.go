@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
@@ -42,7 +43,7 @@ func warnOfPromotion(ctx context.Context, o Options) {
 		})
 		const text = "warning: %s with --discover and without --learner, %sthe leader will promote " +
 			"it again when the cluster lacks voters; restart it with --learner, or run raft-client " +
-			"cluster remove %d\n"
+			"cluster remove %d; " + program.StopGate + "\n"
 		switch {
 		case at >= 0 && discovers(nodes[at]) && !nodes[at].Status.Discovery.Learner:
 			quote.Fprintf(o.Err, text, fmt.Sprintf("node %d runs", step.Node), "so ", step.Node)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -96,7 +97,7 @@ func harmless(f *diagnose.Finding, id core.NodeID, err error) {
 	f.Cause = "damaged"
 	if errors.Is(err, nodedir.ErrFlippedBit) {
 		f.Text = fmt.Sprintf("a bit has flipped in a small file of node %d: no data are lost", id)
-		advise(f, start(id, "start or restart it as before: it corrects the file"))
+		advise(f, start(id, "start or restart it as before: it corrects the file; "+program.StopGate))
 		return
 	}
 	f.Text = fmt.Sprintf("the record of a recovery on node %d is damaged: it runs without it", id)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -165,7 +166,7 @@ func describeCheck(s *core.NodeStatus, failure error) string {
 	case failure == nil:
 		return ""
 	case s.Files == nil:
-		return fmt.Sprintf("node %d makes no checks; stop it first", s.Node)
+		return fmt.Sprintf("node %d makes no checks while it runs; %s", s.Node, program.StopGate)
 	case s.Files.Checks == 0:
 		return quote.Sprintf("node %d has not checked it since its start; a new check: %v", s.Node,
 			failure)

@@ -151,3 +151,6 @@ func (a adviceWriter) Write(text []byte) (int, error) {
 
 // IsTerminal reports whether the text goes to a terminal.
 func (a adviceWriter) IsTerminal() bool { return IsTerminal(a.w) }
+
+// StopGate follows each hint to stop a node that may be a healthy voter.
+const StopGate = "before the stop, wait for tidelock ready --safe, or else for cluster status"

@@ -169,7 +169,8 @@ func (sc *scriptChecker) askLibraries(
 // LacksLibrary returns the refusal of a script with a library that a node does not have.
 func LacksLibrary(id core.NodeID, name string, version int) *core.Failure {
 	return answer.Refusal(scripting.Refused, "the script uses the library %s v%d, which the binary "+
-		"of node %d lacks; restart the node with a binary that has it", name, version, id)
+		"of node %d lacks; restart the node with a binary that has it, as in a rolling upgrade",
+		name, version, id)
 }
 
 // lacksLibrary returns the refusal for the first library of a list that a node lacks, or nil.
