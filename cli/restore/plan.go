@@ -45,7 +45,7 @@ type backupTest struct {
 func plan(c *cli.Context, local connect.Options, plugin machineplugin.Choice) error {
 	ctx := backupurl.WithWarnings(c.Context, local.Err)
 	t := backupTest{
-		path: c.Args().First(), report: planReport{Options: local},
+		path: c.Args().First(), report: planReport{Options: local, maxAge: c.Duration("max-age")},
 		replay: moment.Options{Machine: plugin},
 		isDone: map[string]bool{}, failures: map[string]string{},
 	}

@@ -54,6 +54,7 @@ func lineOf(name string, meta backup.Meta, digest uint64) planLine {
 // planReport prints the results of restore --plan, and chooses the exit code.
 type planReport struct {
 	connect.Options
+	maxAge    time.Duration // zero: any
 	machines  int
 	failed    []string
 	worst     error // of the first damaged machine, or else of the first that has failed
@@ -64,6 +65,9 @@ type planReport struct {
 // add prints the line of a machine, or its error.
 func (r *planReport) add(l planLine, failure error) {
 	r.machines++
+	if failure == nil {
+		failure = checkAge(l.plannedState, r.maxAge)
+	}
 	if failure != nil {
 		failure = classify(failure)
 		l.State, l.Body = fleet.Failed, new(exit.BodyOf(failure))

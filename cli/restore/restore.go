@@ -60,7 +60,7 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 			"into an empty data directory, and the cluster needs a new name.\n\n" +
 			"  tidelock restore s3://bucket/prefix --config tidelock.ini\n" +
 			"  zcat monday.tar.gz | tidelock restore - --config tidelock.ini\n" +
-			"  tidelock restore s3://bucket/prefix --plan\n" +
+			"  tidelock restore s3://bucket/prefix --plan --max-age 2h\n" +
 			"  tidelock restore monday.tar --cluster second --id 1 --peers 2,3",
 		Flags: append(slices.Concat(node.Flags(), source.Flags()), program.OutputFlag(), &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
@@ -74,6 +74,9 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 		}, &cli.BoolFlag{
 			Name: "plan", Aliases: []string{"dry-run"}, DisableDefaultText: true,
 			Usage: "only test the backup: load every machine, without a cluster",
+		}, &cli.DurationFlag{
+			Name: "max-age", DefaultText: "any",
+			Usage: "with --plan: fail if the state of a machine is older than this `TIME`",
 		}),
 		Action: func(c *cli.Context) error { return action(c, env, adjust) },
 	}
@@ -86,6 +89,9 @@ func action(c *cli.Context, env connect.Env, adjust func(*server.Config)) error 
 	}
 	local, err := connect.ParseLocal(env, c, least, 1)
 	if err != nil {
+		return err
+	}
+	if err := checkMaxAge(c); err != nil {
 		return err
 	}
 	config, err := node.Options{Streams: s}.Config(c)
