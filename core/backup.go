@@ -36,6 +36,10 @@ type BackupStatus struct {
 	Failures    uint64 `json:"failures"`        // failed attempts since the node started
 	Error       string `json:"error,omitempty"` // why the last attempt failed, or why backups are late
 
+	// Lost is the name of a backup that the node has seen at Destination, and that is gone although it
+	// was not pruned. Versions before 0.9 report none.
+	Lost string `json:"lost,omitempty"`
+
 	// Conflict says why a restore would refuse to choose among the histories at Destination. Only the
 	// leader of the default machine sets it.
 	Conflict string `json:"conflict,omitempty"`

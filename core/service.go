@@ -286,6 +286,10 @@ type GroupStatus struct {
 	// LogTime is the Entry.Time that the leader would give an entry now; 0 on other replicas.
 	LogTime int64 `json:"log_time_ns,omitempty"`
 
+	// LastTime is the Entry.Time of the last entry, while the replica knows no leader. It is 0 if
+	// that entry is applied: see AppliedTime. Versions before 0.9 report none.
+	LastTime int64 `json:"last_time_ns,omitempty"`
+
 	// Replay describes the comparison with the node's earlier run; nil: none, or it has matched.
 	Replay *ReplayStatus `json:"replay,omitempty"`
 

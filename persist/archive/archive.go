@@ -13,7 +13,7 @@
 // Each machine other than core.DefaultMachine has a folder for its backups: see machines.go.
 // Another folder lists the machines that exist: see directory.go. With Schedule.LogLag, the log is
 // archived beside the backups: see run.go and Scheduler.RunLog. ReadCoverage reads it. A drop
-// waits for it: see drop.go.
+// waits for it: see drop.go. A node notices that the bucket has lost a backup: see lost.go.
 //
 // Read next: schedule.go, and package s3.
 package archive

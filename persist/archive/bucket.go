@@ -81,6 +81,11 @@ func (d Dir) String() string { return "file://" + filepath.ToSlash(string(d)) }
 
 func (d Dir) path(name string) string { return filepath.Join(string(d), name) }
 
+func (d Dir) has(name string) bool {
+	_, err := os.Stat(d.path(name))
+	return err == nil
+}
+
 func unlessMissing(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

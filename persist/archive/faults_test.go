@@ -137,10 +137,10 @@ func TestMissingDirectoryIsReported(t *testing.T) {
 			t.Fatal(err)
 		}
 		pass(5 * time.Minute)
-		wantError(t, s, "all backups are gone")
+		wantLost(t, s.Status(), "T0000")
 		pass(5 * time.Minute)
 		wantError(t, s, "")
-		wantBackups(t, archive.Dir(dir), "01:36 by 2")
+		wantBackups(t, archive.Dir(dir), "01:31 by 2")
 
 		unmounted := archive.Dir(filepath.Join(t.TempDir(), "volume", "backups"))
 		s, _ = start(t, unmounted, 0, node{id: 2, leader: 1})

@@ -109,7 +109,8 @@ func (s *Scheduler) tend(held []Machine) {
 		t := s.shared.machines[m.Group]
 		if t == nil {
 			t = &tended{Machine: m, folder: s.folderScheduler(m.Name)}
-			t.folder.ready, t.folder.group, t.folder.archivers = time.Now(), m.Group, s.archivers
+			t.folder.ready, t.folder.group = time.Now(), m.Group
+			t.folder.archivers, t.folder.memory = s.archivers, s.memory
 		}
 		if !t.isBusy && t.folder.hasNewRun() {
 			t.next = time.Time{}
@@ -125,6 +126,15 @@ func (s *Scheduler) folderScheduler(name string) *Scheduler {
 	schedule := s.schedule
 	schedule.Bucket = folderOf(schedule.Bucket, name)
 	return NewScheduler(schedule, s.log.With("machine", name))
+}
+
+// hurry makes the step of each machine due in the next round.
+func (sh *shared) hurry() {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for _, t := range sh.machines {
+		t.next = time.Time{}
+	}
 }
 
 // untend removes a machine before the next round does.
@@ -165,8 +175,9 @@ func (s *Scheduler) runStep(ctx context.Context, t *tended) {
 	if ctx.Err() == nil {
 		t.folder.report.stepEnded(err)
 	}
-	if err != nil {
-		next = time.Now().Add(min(s.schedule.Every/4, maxPause))
+	soon, hasLost := time.Now().Add(min(s.schedule.Every/4, maxPause)), t.folder.Status().Lost != ""
+	if isLate := hasLost && next.After(soon); err != nil || isLate {
+		next = soon
 	}
 	s.shared.mu.Lock()
 	defer s.shared.mu.Unlock()
@@ -179,12 +190,8 @@ func (s *Scheduler) stepMachine(ctx context.Context, n Node) (time.Time, error) 
 	if status.History == nil || len(status.Groups) == 0 {
 		return time.Time{}, core.ErrNoGroup
 	}
-	list, err := s.list(ctx, historyOf(&status))
+	list, own, err := s.inspect(ctx, n, historyOf(&status))
 	if err != nil {
-		return time.Time{}, err
-	}
-	own := s.ownOf(list, n)
-	if err := s.report.found(historyOf(&status), own, len(list)); err != nil {
 		return time.Time{}, err
 	}
 	delay := s.delayOf(status.Node, &status.Groups[0])

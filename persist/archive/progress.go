@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -32,7 +33,8 @@ const (
 // entries only for the archive. For such entries, every follower also lists after pauses that
 // double, whatever the lag.
 type progress struct {
-	lag time.Duration // Schedule.LogLag
+	lag     time.Duration // Schedule.LogLag
+	isStale atomic.Bool   // the bucket may no longer have end
 
 	mu        sync.Mutex
 	end       point     // of the archive; zero: unknown, or no run can be continued
@@ -59,7 +61,9 @@ type mark struct {
 func (p *progress) start(self core.NodeID, g *core.GroupStatus, isLast bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.isBusy && p.end.isForeignTo(g) { // it seemed to be ahead, before the first new entry
+	isForeign := p.end.isForeignTo(g) // it seemed to be ahead, before the first new entry
+	if isWrong := isForeign || p.isStale.Load(); !p.isBusy && isWrong {
+		p.isStale.Store(false)
 		p.end, p.origin, p.hasListed, p.wroteLast = point{}, point{}, false, false
 	}
 	switch n := len(p.marks); {

@@ -77,9 +77,8 @@ func (r *report) stepEnded(err error) {
 	r.check()
 }
 
-// found records the backups of the node's branch in a listing, which has total of its history. It
-// returns an error if none are left, as when a volume is unmounted and its mount point remains.
-func (r *report) found(history string, list []Backup, total int) error {
+// found records the backups of the node's branch in a listing.
+func (r *report) found(list []Backup) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	was, b := r.newest, newestOf(list)
@@ -87,11 +86,6 @@ func (r *report) found(history string, list []Backup, total int) error {
 	if b.Name != "" && b.Name != was.Name {
 		r.renewed = time.Now()
 	}
-	if total == 0 && was.History == history {
-		return fmt.Errorf("all backups are gone from %s; the newest was %s", r.status.Destination,
-			was.Name)
-	}
-	return nil
 }
 
 // saved records a backup that this node has made.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -86,10 +85,12 @@ type Scheduler struct {
 
 	ready    time.Time // since when the node has known a leader; zero: it knows none
 	observed time.Time // when it last looked for backups without being ready
+	returned time.Time // when a lost backup was found again; zero after the next backup
 	shared   *shared   // with the backups of other machines
 
 	group     core.GroupID // whose backups these are
 	archivers *archivers   // of all machines
+	memory    *memory      // likewise
 	origin    point        // ownOrigin at the beginning of the last step
 	served    point        // origin at the last backup of this node
 	rival     string       // a backup of another branch that a restore would prefer; see ownOf
@@ -110,13 +111,14 @@ func NewScheduler(s Schedule, log *slog.Logger) *Scheduler {
 	return &Scheduler{
 		schedule: s, log: log, report: newReport(s, log), listing: &listing{},
 		shared: &shared{dropSaves: make(chan struct{}, maxSaving)}, group: core.DefaultGroup,
-		archivers: &archivers{begun: make(chan struct{}, 1)},
+		archivers: &archivers{begun: make(chan struct{}, 1)}, memory: newMemory(),
 	}
 }
 
 // Status describes the backups. It may be called from several goroutines.
 func (s *Scheduler) Status() core.BackupStatus {
 	status := s.report.current()
+	status.Lost = s.memory.of(s.group).lastLost()
 	if p := s.archivers.progressOf(s.group); p != nil {
 		status.Archive = p.status()
 	}
@@ -147,13 +149,14 @@ func (s *Scheduler) Run(ctx context.Context, n Node) {
 }
 
 // rest waits for the next step. It ends early if the archived log may need a backup. After a
-// successful step, it also does if the newest backup in a Dir is gone: that is cheap to check,
-// unlike a listing.
+// successful step, it also does if the newest backup in a Dir is gone, or a lost one is back: that
+// is cheap to check, unlike a listing.
 func (s *Scheduler) rest(ctx context.Context, pause time.Duration, wasGood bool) {
 	dir, isDir := s.schedule.Bucket.(Dir)
 	var look <-chan time.Time
-	newest := s.report.current().Name
-	isWatched := isDir && wasGood && newest != ""
+	newest, lost := s.report.current().Name, s.memory.of(s.group).lastLost()
+	hasFile := newest != "" || lost != ""
+	isWatched := isDir && wasGood && hasFile
 	if isWatched || s.schedule.LogLag != 0 {
 		look = time.Tick(lookPause)
 	}
@@ -170,7 +173,8 @@ func (s *Scheduler) rest(ctx context.Context, pause time.Duration, wasGood bool)
 			if !isWatched {
 				continue
 			}
-			if _, err := os.Stat(dir.path(newest)); err != nil {
+			isGone, isBack := newest != "" && !dir.has(newest), lost != "" && dir.has(lost)
+			if isGone || isBack {
 				return
 			}
 		}
@@ -185,7 +189,7 @@ func (s *Scheduler) observe(ctx context.Context, status *core.NodeStatus) {
 	}
 	s.observed = time.Now()
 	if list, _ := s.list(ctx, historyOf(status)); len(list) > 0 {
-		_ = s.report.found(historyOf(status), list, len(list)) // it fails only for an empty list
+		s.report.found(list)
 	}
 }
 
@@ -205,12 +209,8 @@ func (s *Scheduler) step(ctx context.Context, n Node) (time.Duration, error) {
 	if err := s.checkDestination(ctx); err != nil {
 		return maxPause, err
 	}
-	list, err := s.list(ctx, historyOf(&status))
+	list, own, err := s.inspect(ctx, n, historyOf(&status))
 	if err != nil {
-		return maxPause, err
-	}
-	own := s.ownOf(list, n)
-	if err := s.report.found(historyOf(&status), own, len(list)); err != nil {
 		return maxPause, err
 	}
 	if wait := time.Until(s.due(s.latest(own), rank, members)); wait > 0 && !s.isUrgent(own) {
@@ -234,10 +234,14 @@ func newestOf(list []Backup) (newest Backup) {
 	return newest
 }
 
-// latest returns the verified backup after which the next is due, or the zero Backup.
+// latest returns the verified backup after which the next is due, or the zero Backup. One that
+// precedes the loss of a backup, or its return, does not count.
 func (s *Scheduler) latest(list []Backup) Backup {
+	lost := s.memory.of(s.group).Lost
 	for _, b := range list {
-		if b.Verified && !s.early[b.Name] {
+		isOutdated := b.Time.Before(s.returned) ||
+			slices.ContainsFunc(lost, func(l Seen) bool { return !l.precedes(b) })
+		if b.Verified && !s.early[b.Name] && !isOutdated {
 			return b
 		}
 	}
@@ -342,8 +346,9 @@ func (s *Scheduler) save(ctx context.Context, n Node, b Backup) (Backup, error) 
 		_ = remove(removing, bucket, b.Name) // or prune does so later
 		return b, err
 	}
-	s.served, s.answered = s.origin, s.rival
+	s.served, s.answered, s.returned = s.origin, s.rival, time.Time{}
 	s.report.saved(b)
+	s.remember(b)
 	s.log.Info("backup is saved and verified", "url", bucket.String()+"/"+b.Name, "bytes", b.Bytes)
 	return b, nil
 }

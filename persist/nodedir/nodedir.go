@@ -8,6 +8,7 @@
 //	written.N         empty; entry N of the recorded ends of other logs counts only with it
 //	replicas.json     its replicas of machines other than the default, if it has ever had any
 //	digests.json      the digests that the replay of its next start is compared with
+//	backups.json      where its scheduled backups go, and the last ones that it has seen there
 //	recovered.json    the audit of the last recovery without a quorum
 //	recovering.json   the plan of a recovery of all nodes, while it is carried out
 //

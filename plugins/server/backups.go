@@ -50,11 +50,13 @@ func (p *parts) scheduleBackups() (stop func()) {
 	logs := start(func(ctx context.Context) {
 		p.scheduler.RunLog(ctx, p.config.ID, p.heldLogs)
 	})
+	notes := background.Go(func(ctx context.Context) { p.scheduler.RunNotes(ctx, p.recordBackups) })
 	return func() {
 		first()
 		list()
 		others()
 		logs()
+		notes()
 		survey()
 	}
 }

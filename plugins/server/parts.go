@@ -125,6 +125,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 		schedule := *c.Backup
 		schedule.CopyOf = cmp.Or(r.Identity().CopyOf, schedule.CopyOf)
 		p.scheduler = archive.NewScheduler(schedule, c.Log)
+		p.recallBackups()
 	}
 	if own, ok := store.(core.SnapshotStore); ok {
 		p.snapshots = own

@@ -45,6 +45,9 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	s.ClaimedBy, s.Logged = p.claims.Recent(), c.problems.Status()
 	s.Files, s.Unconfirmed = filesStatus(p), unconfirmed(p)
 	s.Backup, s.Unrestored = p.backupStatus(r.ID()), p.unrestoredStatus()
+	for i := range s.Groups {
+		p.replicas.AddLastTime(&s.Groups[i])
+	}
 	p.addRoutes(&s)
 	p.addDiscovery(&s)
 	for i := range s.Peers {

@@ -65,7 +65,7 @@ func allAction(c *cli.Context, common connect.Options) (err error) {
 		r.Check = func(plan *datadir.AllRecovery) error { return o.checkReplaced(c.Context, plan) }
 	}
 	done, err := datadir.RecoverAll(r)
-	return o.Print(allOutcome{done}, err)
+	return o.Print(allOutcome{done, compareOffline(c.Context, done.Reaches)}, err)
 }
 
 // describe prints the description of a directory.
@@ -140,7 +140,10 @@ func (o Options) checkReplaced(ctx context.Context, r *datadir.AllRecovery) erro
 }
 
 // allOutcome is the result in JSON.
-type allOutcome struct{ datadir.AllRecovery }
+type allOutcome struct {
+	datadir.AllRecovery
+	archived
+}
 
 // Text implements connect.Result.
 func (r allOutcome) Text(w io.Writer) error {
@@ -170,6 +173,7 @@ func (r allOutcome) Text(w io.Writer) error {
 		quote.Fprintf(&b, "upgrade  to feature level %d: earlier versions cannot run the nodes\n",
 			r.Level)
 	}
+	r.archived.write(&b)
 	switch {
 	case r.Done:
 		b.WriteString("OK recovered; next steps:\n")

@@ -22,9 +22,10 @@ func TestStartOfACopyAvoidsTheClientPortOfTheOriginal(t *testing.T) {
 		{"10.0.0.1:8101", "10.0.0.1:9001", "plan with --addresses"},
 	} {
 		var b strings.Builder
-		allOutcome{datadir.AllRecovery{IsCopy: true, Cluster: "staging", Nodes: []datadir.AllNode{
+		plan := datadir.AllRecovery{IsCopy: true, Cluster: "staging", Nodes: []datadir.AllNode{
 			{Node: 1, Dir: "d", Addr: c.addr, Was: "10.0.0.1:9001", FormerAPI: c.api},
-		}}}.writeSteps(&b)
+		}}
+		allOutcome{AllRecovery: plan}.writeSteps(&b)
 		if !strings.Contains(b.String(), c.want) {
 			t.Errorf("got %q, want %q", b.String(), c.want)
 		}

@@ -42,19 +42,29 @@ func machineAction(c *cli.Context, o connect.Options) error {
 		return recoverPattern(c.Context, o, asked)
 	}
 	var r directory.Recovery
+	var a archived
 	err = o.WithDirectory(func(cluster *client.Client) (err error) {
 		plan := asked
 		plan.Plan, plan.Confirm = true, ""
 		if r, err = cluster.RecoverMachine(c.Context, plan); err != nil {
 			return err
 		}
-		if err := checkLost(c.Context, o.OfMachine(asked.Name), r.Lost); err != nil || asked.Plan {
+		if err := checkLost(c.Context, o.OfMachine(asked.Name), r.Lost); err != nil {
 			return err
 		}
-		r, err = cluster.RecoverMachine(c.Context, asked)
+		if !asked.Plan {
+			r, err = cluster.RecoverMachine(c.Context, asked)
+			return err
+		}
+		seen, err := look(c.Context, cluster)
+		if err == nil {
+			a, err = seen.compareOnline(c.Context, o, map[string]directory.Recovery{asked.Name: r})
+		}
 		return err
 	})
-	return o.Print(newMachineOutcome(asked.Name, r, !asked.Plan), err)
+	result := newMachineOutcome(asked.Name, r, !asked.Plan)
+	result.archived = a
+	return o.Print(result, err)
 }
 
 // checkLost returns an error if a lost node answers this client, and may have data of the machine.
@@ -96,6 +106,7 @@ type machineOutcome struct {
 	Machine string `json:"machine"`
 	directory.Recovery
 	Loss string `json:"loss"`
+	archived
 }
 
 func newMachineOutcome(name string, recovery directory.Recovery, done bool) machineOutcome {
@@ -140,6 +151,7 @@ func (r machineOutcome) Text(w io.Writer) error {
 	for i := range min(len(r.Lost), len(r.Signs)) {
 		quote.Fprintf(&b, "seen    node %d %s\n", r.Lost[i], r.Signs[i])
 	}
+	r.archived.write(&b)
 	if r.Group != nil {
 		quote.Fprintf(&b, "OK recovered on nodes %s; if its script calls services: raft-client calls "+
 			"resume --on-machine %s\n", list(r.Group.Replicas), r.Machine)

@@ -64,6 +64,15 @@ func (b *batch) run(ctx context.Context) (*batchOutcome, error) {
 		return nil, err
 	}
 	summary := b.summarize(planned)
+	if b.asked.Plan && len(planned) > 0 {
+		plans := map[string]directory.Recovery{}
+		for _, m := range planned {
+			plans[m.Name] = b.plans[m].Recovery
+		}
+		if summary.archived, err = b.seen.compareOnline(ctx, b.Options, plans); err != nil {
+			return nil, err
+		}
+	}
 	if !b.asked.Plan {
 		for _, m := range planned {
 			m.State = fleet.Pending

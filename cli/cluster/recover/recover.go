@@ -213,7 +213,7 @@ func run(ctx context.Context, o Options) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	return outcome{r, r.LossText(), signs}, nil
+	return outcome{r, r.LossText(), signs, compareOffline(ctx, r.Reaches)}, nil
 }
 
 // outcome is the result in JSON.
@@ -221,6 +221,7 @@ type outcome struct {
 	datadir.Recovery
 	Loss  string   `json:"loss"`
 	Signs []probed `json:"signs"` // probe results for the lost nodes
+	archived
 }
 
 // Text implements connect.Result.
@@ -258,6 +259,7 @@ func (r outcome) Text(w io.Writer) error {
 	for _, s := range r.Signs {
 		quote.Fprintf(&b, "seen    node %d is not reachable from here: %s\n", s.Node, s.Seen)
 	}
+	r.archived.write(&b)
 	switch {
 	case r.Done:
 		b.WriteString("OK recovered; next steps:\n")

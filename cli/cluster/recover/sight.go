@@ -12,6 +12,7 @@ import (
 
 // sight is what one survey shows of all machines. It spares a request for each healthy one.
 type sight struct {
+	census     *directory.Census
 	holders    map[core.GroupID][]core.NodeID // the nodes whose replicas are open, and have entries
 	isLed      map[core.GroupID]bool
 	isSurveyed map[core.NodeID]bool
@@ -32,6 +33,7 @@ func look(ctx context.Context, cluster *client.Client) (sight, error) {
 	if err != nil {
 		return s, err
 	}
+	s.census = census
 	for _, h := range census.Nodes {
 		s.isSurveyed[h.Node] = h.Error == ""
 		if n, ok := census.Directory.Node(h.Node); ok && h.Error == "" && !n.Down && !n.Draining {

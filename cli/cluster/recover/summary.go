@@ -27,6 +27,7 @@ type batchOutcome struct {
 	Lost     []core.NodeID `json:"lost"`
 	Left     []string      `json:"left"` // the machines that are not recovered, or cannot be
 	Confirm  string        `json:"confirm"`
+	archived
 
 	signs       map[core.NodeID]string // of each lost node, for the first machine that has lost it
 	deletes     bool                   // a machine has survivors whose logs are not used
@@ -145,4 +146,5 @@ func (r *batchOutcome) describe(b *strings.Builder) {
 	for _, id := range slices.Sorted(maps.Keys(r.signs)) {
 		quote.Fprintf(b, "seen    node %d %s\n", id, r.signs[id])
 	}
+	r.archived.write(b)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/datadir"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
@@ -73,6 +74,8 @@ func run(ctx context.Context, o Options, flags []string) error {
 		}
 	}
 	v := o.ViewOf(ctx, nodes)
+	var ends backupurl.Ends
+	v.ReadArchiveWith(func(all []diagnose.ArchiveReach) { ends.Compare(ctx, all) })
 	r := v.Report()
 	r.Unchecked = append(r.Unchecked, unchecked...)
 	ofCluster := r.Findings

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // AllRequest asks for a cluster that is made of the data directories of one, which may be copies
@@ -47,6 +48,9 @@ type AllRecovery struct {
 
 	// Level is the new feature level; zero: it stays.
 	Level core.FeatureLevel `json:"feature_level,omitzero"`
+
+	// Reaches are as in Recovery.
+	Reaches []diagnose.ArchiveReach `json:"-"`
 
 	// For AllRequest.Check: the original cluster, and whether other hosts carry out the plan too.
 	Origin   core.ClusterID `json:"-"`
@@ -125,8 +129,12 @@ func RecoverAll(r AllRequest) (done AllRecovery, err error) {
 	case r.Check != nil && !isResumed:
 		err = r.Check(&done)
 	}
-	if err != nil || r.Confirm == "" {
+	if err != nil {
 		return done, err
+	}
+	if r.Confirm == "" {
+		done.Reaches = p.reaches(v.dirs)
+		return done, nil
 	}
 	if err = v.carryOut(p); err == nil {
 		done.Done, done.History = true, p.groups[0].history

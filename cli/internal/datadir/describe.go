@@ -124,14 +124,10 @@ func (d *Data) readEnd(l *logEnd) error {
 	if err != nil {
 		return err
 	}
-	l.Last, l.Time, l.Epoch = state.Last, state.Snapshot.Time, max(l.Epoch, members.Epoch)
+	l.Last, l.Epoch = state.Last, max(l.Epoch, members.Epoch)
 	l.Members, _ = members.AppendBinary(nil) // never fails
-	if state.Last.Index > state.Start.Index {
-		page, err := d.Store.Entries(nil, l.Group, l.Last.Index, l.Last.Index+1, 1)
-		if err != nil {
-			return err
-		}
-		l.Time = page[0].Time
+	if l.Time, err = nodedir.LastTime(d.Store, l.Group, state); err != nil {
+		return err
 	}
 	return d.CheckSnapshot(l.Group)
 }

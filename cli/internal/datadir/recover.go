@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // RecoverRequest asks for the recovery of a group that has lost its quorum permanently.
@@ -36,6 +37,9 @@ type Recovery struct {
 	After     string        `json:"after"`     // the members after it
 	Confirm   string        `json:"confirm"`   // changes with the logs of the survivors
 	Commands  []string      `json:"commands"`  // the commands for the operator to run next
+
+	// Reaches compare the survivors with the archive, which is not read yet. Only a plan has them.
+	Reaches []diagnose.ArchiveReach `json:"-"`
 }
 
 // Survivor is a node whose data directory is left.
@@ -112,6 +116,8 @@ func Recover(r RecoverRequest) (done Recovery, err error) {
 	}
 	if err == nil && r.Confirm != "" {
 		err = v.carryOut()
+	} else if err == nil {
+		v.Reaches = v.reaches()
 	}
 	return v.Recovery, err
 }

@@ -51,6 +51,7 @@ func (v *View) Findings() []Finding {
 	v.adviseOnCopies(findings)
 	adviseOnce(findings)
 	for i := range findings {
+		v.adviseToRestoreFirst(&findings[i])
 		v.gateStops(&findings[i])
 		v.avoidStrangers(&findings[i])
 		v.FitToDiscovery(&findings[i])

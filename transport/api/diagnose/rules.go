@@ -25,7 +25,7 @@ var nodeRules = []rule{
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
 	logAhead, each((*View).answered, memoryLow),
 	each((*View).answered, scriptMismatch), each((*View).all, removed), backupFails,
-	sharedBackups, archiveLags, notRestored,
+	lostBackups, sharedBackups, archiveLags, notRestored,
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
 	failedTimers, skippedTimes, stalledSchedule, keysLow,
 	openPeerPorts, optionalTLS, sharedServices,
@@ -42,7 +42,7 @@ var machineRules = []rule{
 	failedTimers, skippedTimes, stalledSchedule, keysLow,
 	crashingFunctions, failingCalls, cannotGrow, each((*View).answered, stalled), missingWebhooks,
 	replayDiffers, replaying, digestChanged,
-	oldTimeZones, shortHistory,
+	oldTimeZones, shortHistory, lostBackups,
 }
 
 // surveyRules returns the rules that need a survey. Two of them add machines to own, the findings

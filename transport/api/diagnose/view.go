@@ -51,6 +51,8 @@ type View struct {
 	witness   *Overview // of a node that reaches a leader; nil: see Consult
 	witnessAt string    // its endpoint
 	reader    *Reader   // nil: see AdviseFor
+
+	readArchive func([]ArchiveReach) // nil: see ReadArchiveWith
 }
 
 // Replica is a node with its own status and its membership according to others.

@@ -2,6 +2,7 @@ package advice
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
@@ -48,7 +49,8 @@ func isPossible(o *operator, r diagnose.Remedy) (doesSomething bool) {
 			s.Act == "start_empty" && some(func(h *host) bool { return h.isRetired }),
 			s.Act == "put_back" && !some(func(h *host) bool { return h.spare != nil }),
 			s.Act == "replace_file" && !some(func(h *host) bool { return h.mend != nil }),
-			s.Act == "ask_there" && o.missesGateway(), // the endpoint is known to be right
+			s.Act == "restore" && slices.ContainsFunc(s.Command, isURL), // tally knows only its own files
+			s.Act == "ask_there" && o.missesGateway(),                   // the endpoint is known to be right
 			s.Act == "log_in" && o.way.hasToken:
 			return false
 		}
@@ -56,6 +58,8 @@ func isPossible(o *operator, r diagnose.Remedy) (doesSomething bool) {
 	}
 	return doesSomething
 }
+
+func isURL(word string) bool { return strings.HasPrefix(word, "file://") }
 
 // findLeftover completes a remedy that reads the directory of a removed node which the finding
 // cannot name. It reports false if no such node has a replica. Other remedies stay as they are.

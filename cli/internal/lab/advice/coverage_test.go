@@ -29,6 +29,7 @@ var notAdvised = map[string]string{
 	"the network in memory has only addresses on loopback":          "unresolved_name open_peer_port",
 	"it needs a fleet; a test of package whole cures it":            "script_versions_differ",
 	"it needs old hosts; a test of package whole cures it":          "backup_url_shared",
+	"no seed deletes backups; a test of package whole cures it":     "backup_lost",
 	"it needs a machine in Go with a digest of its own":             "digest_changed",
 	"it needs a program that lacks a library":                       "not_serving",
 	"a replay takes little virtual time":                            "replaying",

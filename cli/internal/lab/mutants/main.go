@@ -61,7 +61,7 @@ var lists = [][]Mutant{
 	reads,
 	consensus, progress, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,
-	backups, undos, deploys,
+	backups, archives, undos, deploys,
 	tables,
 	goCommands,
 	operators, leading,

@@ -16,7 +16,7 @@ import (
 var lastingFiles = []string{
 	"lock", "identity.json", "incarnation.json", "replicas.json", "recovered.json", "digests.json",
 	"heard.json", "reserve", "reserve.start", "wal/lock", "wal/*.wal", "wal/*.wal.tmp",
-	"written.?", "bbolt/lock", "bbolt/log.bbolt", "pebble/*", "*.store",
+	"written.?", "bbolt/lock", "bbolt/log.bbolt", "pebble/*", "*.store", "backups.json",
 }
 
 func isLasting(file string) bool { return matchesAny(lastingFiles, file) }

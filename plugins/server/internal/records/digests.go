@@ -3,7 +3,6 @@ package records
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -162,10 +161,5 @@ func (d *Digests) write() error {
 // replace writes the digests, unless another directory has taken the place of this one.
 func (d *Digests) replace(list []nodedir.Digest) error {
 	r := d.records
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.held.check() != nil { // the caller of Present repairs that, or ends the node
-		return errors.New("files of the data directory were removed or replaced")
-	}
-	return nodedir.WriteDigests(r.fs, r.dir, list)
+	return r.replaceInPlace(func() error { return nodedir.WriteDigests(r.fs, r.dir, list) })
 }

@@ -29,7 +29,7 @@ const maxAsideNames = 64
 // The patterns of names in a data directory.
 const (
 	recordPattern = `(identity|incarnation|heard|replicas|recovered|recovering|digests)\.json|` +
-		`written\.\d|recovery-token|described`
+		`backups\.json|written\.\d|recovery-token|described`
 	asidePattern = `.+\.before-(rejoin-\d+|[0-9a-f]{8})`
 )
 

@@ -82,11 +82,15 @@ func (s *Set) describe(record nodedir.Replica, g core.GroupStatus) directory.Rep
 		if closed.Error == notOpenYet && s.lacksLog(record.Group) { // as after a rejoin
 			closed.Error, closed.Damaged = directory.NoLog, true
 		}
+		if closed.Error == notOpenYet { // as while the cluster has no leader
+			closed.LastTime = s.lastTime(record.Group)
+		}
 		return closed
 	}
 	status := core.NodeStatus{Groups: []core.GroupStatus{g}}
 	r.AddStatus(&status)
 	s.config.AddSpace(&status.Groups[0])
+	s.AddLastTime(&status.Groups[0])
 	described := directory.Replica{
 		GroupStatus: status.Groups[0], LongCommands: status.LongCommands, Services: status.Services,
 		WaitingConversions: status.WaitingConversions,
@@ -121,4 +125,21 @@ func (s *Set) lastTerm(g *core.GroupStatus) core.Term {
 		return 0
 	}
 	return state.Last.Term
+}
+
+// AddLastTime sets core.GroupStatus.LastTime of an open replica.
+func (s *Set) AddLastTime(g *core.GroupStatus) {
+	if g.Leader == 0 && g.AppliedIndex < g.LastIndex {
+		g.LastTime = s.lastTime(g.Group)
+	}
+}
+
+// lastTime returns the time of the last entry of a group in the store, or zero.
+func (s *Set) lastTime(g core.GroupID) int64 {
+	state, err := s.config.Store.State(g)
+	if err != nil {
+		return 0
+	}
+	last, _ := nodedir.LastTime(s.config.Store, g, state) // zero means unknown
+	return last
 }

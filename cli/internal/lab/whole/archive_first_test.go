@@ -1,0 +1,107 @@
+package whole
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+)
+
+// archivingTo returns the configuration that archives the log in the directory that *dir names.
+func archivingTo(dir *string) func(*server.Config) {
+	return func(c *server.Config) {
+		c.Backup = &archive.Schedule{Bucket: archive.Dir(*dir), Every: time.Hour, LogLag: time.Second}
+	}
+}
+
+func TestAdvisedRestoreOfAMachineBringsBackWhatItsSurvivorLacks(t *testing.T) {
+	dir := t.TempDir()
+	withHosting(t, Options{Nodes: 5, Adjust: archivingTo(&dir)}, func(t *testing.T, h hosting) {
+		a, o := h.CreateMachine("a", adder, 3), operator{h.Cluster}
+		other, survivor := h.outside(a)[0], h.Host(a.Replicas[0])
+		h.add(other, "a", 1)
+		h.Pass(11 * time.Second)
+		survivor.Stop()
+		h.Pass(5 * time.Second)
+		h.add(other, "a", 2)
+		h.Pass(3 * time.Second)
+		for _, id := range a.Replicas[1:] {
+			h.Host(id).Kill()
+		}
+		survivor.Start()
+		h.Pass(10 * time.Second)
+
+		const all = "12345"
+		for _, line := range []string{
+			"cluster recover --on-machine a --plan", "cluster recover --on-machine * --plan",
+		} {
+			o.says(all, line, "the archive reaches further")
+			o.says(all, line, "raft-client machine restore a file://"+dir)
+		}
+		_, told, _ := strings.Cut(o.run(all, "cluster why"), "in place of a recovery")
+		told, _, _ = strings.Cut(told, "cluster recover")
+		command := regexp.MustCompile(`raft-client (.*?)( --endpoints.*)?\n`)
+		steps := command.FindAllStringSubmatch(told, -1)
+		if len(steps) != 3 {
+			t.Fatalf("got %s, want a removal, a drop and a restore", told)
+		}
+		for _, step := range steps {
+			o.says(all, step[1], "OK")
+		}
+		h.Pass(time.Second)
+		h.wantSum("a", 2)
+	})
+}
+
+func TestPlansOfStoppedNodesNameTheArchive(t *testing.T) {
+	dir := t.TempDir() + "/backups"
+	withFleet(t, 3, archivingTo(&dir), func(t *testing.T, f *fleet) {
+		o := operator{f.Cluster}
+		f.Pass(30 * time.Second)
+		f.Host(2).Stop()
+		f.put("k", "late")
+		f.Pass(3 * time.Second)
+		f.Host(1).Stop()
+		f.Host(3).Stop()
+		away := "cluster recover " + f.Host(2).Dir()
+		for _, line := range []string{away + " --survivors 2 --plan", away + " --all --plan"} {
+			o.says("2", line, "the archive reaches further")
+			o.says("2", line, "tidelock restore file://"+dir+"\n")
+		}
+		current := "cluster recover " + f.Host(3).Dir() + " --survivors 3 --plan"
+		o.says("3", current, "the archive reaches no further")
+		f.Check(os.Rename(dir, dir+".away"))
+		o.says("3", current, "the archive may reach further")
+	})
+}
+
+func TestLostBackupOutlastsRestartsButNotItsURL(t *testing.T) {
+	dir := t.TempDir() + "/backups"
+	withFleet(t, 3, archivingTo(&dir), func(t *testing.T, f *fleet) {
+		restart := func(between func()) {
+			for id := core.NodeID(1); id <= 3; id++ {
+				f.Host(id).Stop()
+			}
+			between()
+			for id := core.NodeID(1); id <= 3; id++ {
+				f.Host(id).Start()
+			}
+			f.Pass(30 * time.Second)
+		}
+		o := operator{f.Cluster}
+		f.Pass(30 * time.Second)
+		restart(func() {})
+		f.wantCauses("")
+		restart(func() { f.Check(os.RemoveAll(dir)) })
+		o.says("123", "cluster why", "warning backup_lost")
+		restart(func() {})
+		o.says("123", "cluster why", "warning backup_lost")
+		restart(func() { dir += "2" })
+		f.wantCauses("")
+	})
+}

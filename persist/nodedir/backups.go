@@ -1,0 +1,50 @@
+package nodedir
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+// BackupsName is the file with Backups. Versions before 0.9 ignore it.
+const BackupsName = "backups.json"
+
+// maxBackupsFile is the maximum size of BackupsName, in bytes.
+const maxBackupsFile = 32 << 20
+
+// Backups is what a node knows of its scheduled backups.
+type Backups struct {
+	URL   string          `json:"url"`   // archive.Schedule.Location
+	Notes json.RawMessage `json:"notes"` // a list of archive.Note
+}
+
+// ReadBackups reads BackupsName, and corrects a flipped bit. Errors: fs.ErrNotExist,
+// core.ErrCorrupt.
+func ReadBackups(fsys vfs.FS, dir string) (b Backups, err error) {
+	err = readLimited(Corrected(fsys), filepath.Join(dir, BackupsName), maxBackupsFile, &b)
+	return b, err
+}
+
+// WriteBackups replaces BackupsName, atomically and durably.
+func WriteBackups(fsys vfs.FS, dir string, b Backups) error {
+	content, err := json.Marshal(b)
+	if err != nil {
+		return fmt.Errorf("encode %s: %w", BackupsName, err)
+	}
+	return vfs.WriteFile(fsys, filepath.Join(dir, BackupsName), fileOf(content))
+}
+
+// LastTime returns the time of the last entry of a group, whose state in the store is given.
+func LastTime(store core.Store, g core.GroupID, state core.State) (int64, error) {
+	if state.Last.Index == state.Start.Index {
+		return state.Snapshot.Time, nil
+	}
+	page, err := store.Entries(nil, g, state.Last.Index, state.Last.Index+1, 1)
+	if err != nil {
+		return 0, err
+	}
+	return page[0].Time, nil
+}

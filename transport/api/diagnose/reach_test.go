@@ -1,0 +1,102 @@
+package diagnose
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+func TestArchiveIsComparedByIndexAndTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		last core.Index
+		time int64
+		want string
+	}{
+		"behind":                    {9, 50, ReachFurther},
+		"equal":                     {10, 50, ReachNoFurther},
+		"ahead":                     {11, 60, ReachNoFurther},
+		"deposed with a longer log": {12, 40, ReachFurther},
+		"of 0.8, and behind":        {9, 0, ReachFurther},
+		"of 0.8, with a longer log": {12, 0, ReachUnknown},
+		"not open, and behind":      {0, 40, ReachFurther},
+		"not open, and ahead":       {0, 60, ReachNoFurther},
+	} {
+		r := ReachOf("m", 1, 3, &core.GroupStatus{LastIndex: c.last, LastTime: c.time})
+		r.Compare(10, 50)
+		if r.Reach != c.want {
+			t.Errorf("%s: got %s, want %s", name, r.Reach, c.want)
+		}
+	}
+}
+
+// lostMajority returns a cluster of which only node 3 is left.
+func lostMajority() *hosting {
+	h := hostingOf(1)
+	h.kill(1)
+	h.kill(2)
+	for _, g := range []*core.GroupStatus{groupOf(&h.nodes[2]), &h.replica(0, 3).GroupStatus} {
+		g.Leader, g.AppliedTime, g.LastTime = 0, 1e9, 1e9
+	}
+	return h
+}
+
+func TestRestoreComesFirstIfTheArchiveReachesFurther(t *testing.T) {
+	const restore, test = "tidelock restore file:///b ", "tidelock restore file:///b --plan"
+	for name, c := range map[string]struct {
+		further, seen, first string // further names a machine; "?": the archive is not read
+	}{
+		"default":    {"default", "the last entry of node 3 is from 1970-01-01T00:00:01", restore},
+		"named":      {"m0", "the archive reaches further, to 1970-01-01T00:00:02", restore},
+		"no further": {"", "the archive reaches no further", ""},
+		"unread":     {"?", "the archive may reach further", test},
+	} {
+		h := lostMajority()
+		h.schedule(3)
+		v := h.view()
+		if c.further != "?" {
+			v.ReadArchiveWith(func(all []ArchiveReach) {
+				for i, r := range all {
+					if r.Machine == c.further {
+						r.Time += 1e9
+					}
+					all[i].Compare(r.Last, r.Time)
+				}
+			})
+		}
+		_, text := adviceOn(v, "no_quorum")
+		before, _, hasRecovery := strings.Cut(text, "tidelock recover DIR")
+		if !hasRecovery || !strings.Contains(before, c.seen) || !strings.Contains(before, c.first) ||
+			strings.Contains(text, test) != (c.first == test) ||
+			c.first == "" && strings.Contains(text, "tidelock restore") {
+			t.Errorf("%s: got %s", name, text)
+		}
+	}
+}
+
+func TestClusterIsNotRestoredForANamedMachineIfThatLosesOtherWrites(t *testing.T) {
+	steps := RestoreFirst([]ArchiveReach{
+		{Machine: core.DefaultMachine, Time: 9, ArchivedTime: 5, Reach: ReachNoFurther},
+		{Machine: "m", Time: 3, ArchivedTime: 5, Reach: ReachFurther},
+	}, nil)
+	if len(steps) != 1 || steps[0].Act != actLook || !strings.Contains(steps[0].Text, "machine m") {
+		t.Errorf("got %+v", steps)
+	}
+}
+
+func TestNoRestoreIsAdvisedWithoutScheduledBackups(t *testing.T) {
+	_, text := adviceOn(lostMajority().view(), "no_quorum")
+	if !strings.Contains(text, "node 3 is from 1970") || strings.Contains(text, "tidelock restore") {
+		t.Errorf("got %s", text)
+	}
+}
+
+func TestOneNodeThatMissesABackupIsAFinding(t *testing.T) {
+	h := newHosting()
+	h.schedule(1, 2, 3)
+	h.nodes[1].Status.Backup.Lost = "a.snap"
+	list, text := adviceOn(h.view(), "backup_lost")
+	if len(list) != 1 || !strings.Contains(text, "file:///b/a.snap is gone") {
+		t.Errorf("got %s", text)
+	}
+}
