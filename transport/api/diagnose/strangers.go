@@ -16,8 +16,15 @@ import (
 var errStranger = errors.New("a node of a separate cluster answers there")
 
 // strangersIn returns the nodes that discovery has marked as strangers. Of two clusters that mark
-// each other, the first in nodes counts.
+// each other, the one with more of the nodes counts, or else the first.
 func strangersIn(nodes []Node) (list []core.DiscoveredNode) {
+	size := map[core.HistoryID]int{}
+	for i := range nodes {
+		size[nodes[i].history()]++
+	}
+	size[0] = 0
+	nodes = slices.Clone(nodes)
+	slices.SortStableFunc(nodes, func(a, b Node) int { return size[b.history()] - size[a.history()] })
 	for i := range nodes {
 		d := nodes[i].discovery()
 		if d == nil || nodes[i].isAmong(list) {

@@ -2,14 +2,17 @@ package discovery
 
 import (
 	"net"
+	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
 
 // This file tells a separate cluster from a second history of the node's own. Addresses are used
 // again, so a node of any cluster may answer where a member has been, even with the same cluster
-// name and certificate. Such a stranger is ignored. A second history stops all joins.
+// name and certificate. Such a stranger is ignored. A second history stops all joins. Joins,
+// refusals and diagnosis all go by the marks of markStrangers.
 
 // lineage is the nodes of a survey that have a log of one history.
 type lineage struct {
@@ -49,6 +52,11 @@ func (l *lineage) isSiblingOf(other *lineage) bool {
 	})
 }
 
+// isRelatedTo reports whether restores or recoveries link two histories in any way.
+func (l *lineage) isRelatedTo(other *lineage) bool {
+	return l.continues(other) || other.continues(l) || l.isSiblingOf(other) || other.isSiblingOf(l)
+}
+
 // markStrangers sets Stranger and InPlaceOf for the nodes of separate clusters. A node with a log
 // judges them from its own history. A waiting node judges from any, unless the two histories are
 // strangers to each other.
@@ -75,6 +83,9 @@ func (s *surveyor) markStrangers(nodes []*node) {
 // isStranger reports whether only an outdated address has led from home to another history. That is
 // the address of a member, or one that the names of home have kept for a removed member.
 func (s *surveyor) isStranger(other, home *lineage) bool {
+	if other.isRelatedTo(home) && s.runsUnderAnotherName(other, home) {
+		return true
+	}
 	isKin := other.cluster == home.cluster && (other.continues(home) || home.continues(other))
 	isOld := home.continues(other) || other.cluster == home.cluster && home.isSiblingOf(other)
 	hasReturned := isOld && slices.ContainsFunc(other.nodes, s.hasSameNames)
@@ -99,6 +110,30 @@ func (s *surveyor) isStranger(other, home *lineage) bool {
 	}
 	isMostlyUnnamed := 2*named < members
 	return isMostlyUnnamed && slices.ContainsFunc(home.nodes, s.hasSameNames)
+}
+
+// runsUnderAnotherName reports whether this node and home have one DNS name, and all nodes of the
+// other history have another. That history was then not meant to take the place of home. A list
+// proves nothing, because a successor on new hosts has a new list.
+func (s *surveyor) runsUnderAnotherName(other, home *lineage) bool {
+	own := soleName(s.names)
+	hasOwn := func(n *node) bool { return soleName(n.Names) == own }
+	hasNone := func(n *node) bool { return soleName(n.Names) == "" }
+	return own != "" && slices.ContainsFunc(home.nodes, hasOwn) &&
+		!slices.ContainsFunc(other.nodes, hasOwn) && !slices.ContainsFunc(other.nodes, hasNone)
+}
+
+// soleName returns the DNS name that some names consist of, in lower case and without port and
+// final dot. It is empty for a list, and for an address.
+func soleName(names []string) string {
+	if len(names) != 1 {
+		return ""
+	}
+	host, _, _ := net.SplitHostPort(names[0]) // an invalid name is none
+	if _, err := netip.ParseAddr(host); err == nil || host == "localhost" {
+		return ""
+	}
+	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
 // sharesNames reports whether a history looks for its nodes where this node does. An address of its

@@ -96,8 +96,17 @@ func TestStrangerBlocksNoJoinButASecondHistoryDoes(t *testing.T) {
 		"lists that overlap":        {"a b c", "b c x y", "", nil, false},
 		"the name has all of both":  {"db", "other", "a b c x y", nil, false},
 		"a shared name fails":       {"a db", "db", "", nil, false},
-		"a recovery":                {"db", "other", "a b", continues("c", 7), false},
-		"left out of a recovery":    {"db", "other", "a b", continues("a", 8), false},
+		"a recovery":                {"db", "db", "a b", continues("c", 7), false},
+		"left out of a recovery":    {"db", "db", "a b", continues("a", 8), false},
+		"a drill":                   {"db", "other", "a b", continues("c", 7), true},
+		"a drill, outdated DNS":     {"db", "other", "a b c", continues("c", 7), true},
+		"a drill, all in the name":  {"db", "other", "a b c x y", continues("c", 7), true},
+		"seen from the drill":       {"db", "other", "a b", continues("a", 8), true},
+		"another spelling":          {"db", "DB.", "a b", continues("c", 7), false},
+		"a restore with a new list": {"a b c", "c x y", "", continues("c", 7), false},
+		"a restore with a list":     {"db", "c x y", "a b", continues("c", 7), false},
+		"a restore with an address": {"db", "192.0.2.1", "a b", continues("c", 7), false},
+		"a list beside a name":      {"a b c", "other", "", continues("c", 7), false},
 	} {
 		s := &site{nodes: map[string]*description{}, db: c.db}
 		s.run(7, "a b c", c.own)
