@@ -33,6 +33,9 @@ type ChangeStep struct {
 	// Now, with ChangePromote, makes the learner a voter at once, and is refused unless it has caught
 	// up. Leaders up to version 0.6 refuse it.
 	Now bool `json:"now,omitempty"`
+	// Transient needs LevelTransient. With ChangeAdd, it sets Member.Transient until the node answers.
+	// With ChangeRemove, the step is refused unless the node is a silent learner that is Transient.
+	Transient bool `json:"transient,omitempty"`
 }
 
 // Change is the data of a RequestChange: steps that take effect together.

@@ -175,7 +175,8 @@ func (m Membership) Enter(next []Member) Membership {
 		}
 		at, stays := slices.BinarySearchFunc(joint, old.ID, memberByID)
 		if !stays {
-			joint = slices.Insert(joint, at, Member{ID: old.ID, Addr: old.Addr, API: old.API})
+			joint = slices.Insert(joint, at, old)
+			joint[at].Role = 0
 		}
 		joint[at].Role |= Outgoing
 		joint[at].Disk = old.Disk

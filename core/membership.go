@@ -39,6 +39,10 @@ type Member struct {
 
 	// API is the client address that the node has announced. Empty: unknown.
 	API string
+
+	// Transient says that the node, when it last answered a leader, allowed its removal after a long
+	// silence. The log keeps that, because a silent node cannot be asked.
+	Transient bool
 }
 
 // Membership is the set of members of a group. A Membership must not be modified.
@@ -57,6 +61,7 @@ type Member struct {
 //  8. A member has an API only from LevelClientAddrs on. With Addr, it has at most MaxAddrBytes-2
 //     bytes.
 //  9. Epoch is zero below LevelDirectory. With an Epoch, no ID is retired.
+//  10. A member is Transient only from LevelTransient on.
 type Membership struct {
 	Members []Member
 	Retired Retired
@@ -98,6 +103,9 @@ func (m Membership) Check() error {
 		case len(member.Addr) > MaxAddrBytes:
 			return fmt.Errorf("%w: address of node %d has %d bytes, limit %d",
 				ErrMembership, member.ID, len(member.Addr), MaxAddrBytes)
+		case member.Transient && m.Level < LevelTransient:
+			return fmt.Errorf("%w: node %d is transient at feature level %d", ErrMembership, member.ID,
+				m.FeatureLevel())
 		}
 		if err := m.checkAPI(member); err != nil {
 			return err
@@ -186,7 +194,7 @@ func list(ids []NodeID) string {
 //	epoch   uvarint                   if it has an Epoch
 //	then for each member
 //	id      uvarint
-//	role    1 byte                    plus 128 if the member has an API
+//	role    1 byte                    plus 128 if the member has an API, plus 64 if it is Transient
 //	length  uvarint                   of the address, ≤ MaxAddrBytes
 //	addr    length bytes
 //	length  uvarint                   of the API, if the member has one
@@ -223,6 +231,9 @@ func (m Membership) AppendBinary(dst []byte) ([]byte, error) {
 		dst = append(dst, byte(member.Role))
 		if member.API != "" {
 			dst[len(dst)-1] |= apiFollows
+		}
+		if member.Transient {
+			dst[len(dst)-1] |= transientFlag
 		}
 		dst = binary.AppendUvarint(dst, uint64(len(member.Addr)))
 		dst = appendAPI(append(dst, member.Addr...), member.API)
@@ -285,7 +296,8 @@ func decodeMember(src []byte, placed bool) (Member, []byte, error) {
 	if len(src) == 0 {
 		return Member{}, nil, errors.New("cut short before role")
 	}
-	role, hasAPI := Role(src[0]&^apiFollows), src[0]&apiFollows != 0
+	role, hasAPI := Role(src[0]&^(apiFollows|transientFlag)), src[0]&apiFollows != 0
+	isTransient := src[0]&transientFlag != 0
 	length, src, err := uvarint(src[1:], MaxAddrBytes)
 	if err != nil {
 		return Member{}, nil, fmt.Errorf("address length: %w", err)
@@ -293,7 +305,7 @@ func decodeMember(src []byte, placed bool) (Member, []byte, error) {
 	if uint64(len(src)) < length {
 		return Member{}, nil, errors.New("cut short inside address")
 	}
-	member := Member{ID: NodeID(id), Role: role, Addr: Addr(src[:length])}
+	member := Member{ID: NodeID(id), Role: role, Addr: Addr(src[:length]), Transient: isTransient}
 	src = src[length:]
 	if hasAPI {
 		member.API, src, err = decodeAPI(src)

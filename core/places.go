@@ -84,6 +84,7 @@ func (m Membership) followsDisks(before Membership) error {
 
 func sameButDisk(a, b Member) bool {
 	a.Disk, b.Disk, a.API, b.API = 0, 0, "", "" // a client address changes no quorum
+	a.Transient = b.Transient                   // and neither does this
 	return a == b
 }
 

@@ -92,11 +92,12 @@ func (g *group) decideChange(s raft.Status, change core.Change, wall int64, c Ca
 }
 
 // changesOnlyAPIs reports whether the newest membership differs from the committed one, and only in
-// client addresses.
+// client addresses and in which members are transient.
 func (g *group) changesOnlyAPIs(s raft.Status) bool {
 	committed, none := g.raft.MembershipAt(s.Commit), func(core.Member) string { return "" }
 	return !committed.Equal(s.Membership) &&
-		committed.WithAPIs(none).Equal(s.Membership.WithAPIs(none))
+		committed.WithAPIs(none).WithoutTransients().Equal(
+			s.Membership.WithAPIs(none).WithoutTransients())
 }
 
 // proposeChange proposes the first membership of a change. Raft completes the change.
@@ -205,6 +206,9 @@ func applySteps(m core.Membership, change core.Change) ([]core.Member, error) {
 	next := slices.Clone(m.Members)
 	for i := range change.Steps {
 		s := &change.Steps[i]
+		if s.Op == core.ChangeRemove && s.Node != 0 && m.Gone(s.Node) {
+			continue // a leader may have removed it by itself
+		}
 		at, known := slices.BinarySearchFunc(next, s.Node, func(m core.Member, id core.NodeID) int {
 			return cmp.Compare(m.ID, id)
 		})
@@ -232,6 +236,7 @@ func applySteps(m core.Membership, change core.Change) ([]core.Member, error) {
 var steps = map[core.ChangeOp]func(all *[]core.Member, at int, s *core.ChangeStep) string{
 	core.ChangeAdd: func(all *[]core.Member, at int, s *core.ChangeStep) string {
 		member := core.Member{ID: s.Node, Role: core.Learner | core.Joining, Addr: s.Addr}
+		member.Transient = s.Transient
 		if s.Learner {
 			member.Role = core.Learner
 		}

@@ -9,8 +9,8 @@ import (
 )
 
 // expandReplacements returns the steps with each core.ChangeReplace as a demotion and an immediate
-// promotion. It checks the nodes of these steps against what the leader knows now, because the
-// caller may have decided a while ago. Force does not skip the checks.
+// promotion. It checks the nodes of these steps, and of a transient removal, against what the
+// leader knows now, because the caller may have decided a while ago. Force does not skip that.
 func expandReplacements(s raft.Status, steps []core.ChangeStep) ([]core.ChangeStep, error) {
 	expanded := make([]core.ChangeStep, 0, len(steps)+1)
 	for _, step := range steps {
@@ -25,6 +25,9 @@ func expandReplacements(s raft.Status, steps []core.ChangeStep) ([]core.ChangeSt
 			if problem := cannotVoteNow(s, step.Node); problem != "" {
 				return nil, fmt.Errorf("%w: node %d %s", errStep, step.Node, problem)
 			}
+		}
+		if step.Op == core.ChangeRemove && step.Transient && !hasDeparted(findPeer(s, step.Node)) {
+			return nil, fmt.Errorf("%w: node %d is no silent, transient learner", errStep, step.Node)
 		}
 		expanded = append(expanded, step)
 	}
@@ -55,6 +58,11 @@ func cannotVoteNow(s raft.Status, id core.NodeID) string {
 		return "has not caught up"
 	}
 	return ""
+}
+
+// hasDeparted reports whether a member is a silent learner that is transient. p may be nil.
+func hasDeparted(p *raft.Peer) bool {
+	return p != nil && p.Member.Role == core.Learner && p.Member.Transient && !p.Active
 }
 
 func findPeer(s raft.Status, id core.NodeID) *raft.Peer {

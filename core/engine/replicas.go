@@ -26,7 +26,7 @@ func (e *Engine) OpenReplica(id core.GroupID, r Replica, st core.State, log raft
 	c := e.config.Raft
 	// An earlier replica may have asked for reads in this incarnation of the node.
 	c.Incarnation, c.Disk, c.Epoch = e.config.Incarnation+uint32(r.Disk), r.Disk, 1
-	c.Priority, c.API, c.Lost, c.RestoredIndex = 0, "", false, 0
+	c.Priority, c.API, c.Transient, c.Lost, c.RestoredIndex = 0, "", false, false, 0
 	e.watchDisk(&c)
 	if err := e.open(id, c, st, log); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 // A replica announces Config.API in the Data of its replies, and the leader writes it into the
 // membership. That changes no quorum. The leader adds the addresses to the memberships that it
 // appends anyway, so that they need a separate entry only if nothing else changes.
+// Config.Transient reaches the membership in the same way.
 
 // announceAPI adds Config.API to a reply. Answers to candidates always have it, for the first
 // membership of a group; answers to the leader only while the membership lacks it.
@@ -29,27 +30,33 @@ func (p *peer) recordAPI(m *core.Message) {
 	}
 }
 
-// hasNewAPI reports whether a member has announced an address that differs from the membership's.
-func (r *Raft) hasNewAPI() bool {
+// hasAnnouncement reports whether a member has announced something that the membership lacks.
+func (r *Raft) hasAnnouncement() bool {
 	for i := range r.peers {
-		if p := &r.peers[i]; p.api != "" && p.api != p.member.API {
+		p := &r.peers[i]
+		if p.api != "" && p.api != p.member.API {
 			return r.membership().Level >= core.LevelClientAddrs
+		}
+		if p.isTransient != p.member.Transient && r.membership().Level >= core.LevelTransient {
+			return true
 		}
 	}
 	return false
 }
 
-// withAPIs returns m with the addresses that were announced. It forgets those that m cannot hold.
-func (r *Raft) withAPIs(m core.Membership) core.Membership {
+// withAnnounced returns m with what was announced. It forgets the addresses that m cannot hold.
+func (r *Raft) withAnnounced(m core.Membership) core.Membership {
 	if m.Level < core.LevelClientAddrs {
 		return m
 	}
 	m = m.WithAPIs(func(member core.Member) string {
 		return cmp.Or(r.peer(member.ID).api, member.API)
 	})
-	for _, member := range m.Members {
+	for i, member := range m.Members {
+		p := r.peer(member.ID)
+		m.Members[i].Transient = p.isTransient && m.Level >= core.LevelTransient
 		if member.API == "" {
-			r.peer(member.ID).api = ""
+			p.api = ""
 		}
 	}
 	return m

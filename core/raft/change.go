@@ -90,8 +90,8 @@ func (r *Raft) Addr(id core.NodeID) (core.Addr, bool) {
 
 // advanceMembership continues membership changes on the leader. It leaves a joint membership that
 // is committed, even if an earlier leader entered it (Raft §6), promotes joining learners that have
-// caught up (thesis §4.2.1), lets disks that have caught up vote, and records the client addresses
-// that members have announced.
+// caught up (thesis §4.2.1), lets disks that have caught up vote, and records what members have
+// announced.
 func (r *Raft) advanceMembership() {
 	if r.transfer.blocksProposals() || !r.mayChangeMembership() {
 		return
@@ -104,12 +104,12 @@ func (r *Raft) advanceMembership() {
 		next = m
 	} else if members := r.promoteLearners(before); members != nil {
 		next = before.Enter(members)
-	} else if r.hasNewAPI() {
+	} else if r.hasAnnouncement() {
 		next = before
 	} else {
 		return
 	}
-	if next = r.withAPIs(next); next.Equal(before) { // the address is too long
+	if next = r.withAnnounced(next); next.Equal(before) { // the address is too long
 		return
 	}
 	data, err := next.AppendBinary(nil)

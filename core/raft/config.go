@@ -78,6 +78,8 @@ type Config struct {
 	// API is the address at which clients reach this node. From core.LevelClientAddrs on, the leader
 	// writes it into the membership. Default: none is announced.
 	API string
+	// Transient is announced like API, as core.Member.Transient, from core.LevelTransient on.
+	Transient bool
 	// Lost says that this replica had a log and lost it, so the group exists. While its log is
 	// empty, the replica neither campaigns nor votes for a candidate whose log is empty too.
 	Lost bool

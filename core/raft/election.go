@@ -296,8 +296,9 @@ func (r *Raft) becomeLeader() {
 			p.disk, p.level = p.member.Disk, r.membership().Level
 		}
 		*p = peer{id: p.id, member: p.member, disk: p.disk, level: p.level, next: r.log.last.Index + 1}
+		p.isTransient = p.member.Transient
 		if p.id == r.config.ID {
-			p.match, p.api = r.log.durable, r.config.API
+			p.match, p.api, p.isTransient = r.log.durable, r.config.API, r.config.Transient
 		}
 		r.updateCounts(p)
 	}

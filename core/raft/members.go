@@ -98,12 +98,13 @@ func (r *Raft) updatePeers() {
 	peers := make([]peer, 0, len(newest.Members))
 	for _, member := range newest.Members {
 		p := peer{id: member.ID, disk: member.Disk, level: newest.Level, next: r.log.last.Index + 1}
+		p.isTransient = member.Transient
 		if old := r.peer(member.ID); old != nil {
 			p = *old
 		}
 		if member.ID == r.config.ID {
 			p.match, p.disk, p.level = r.log.durable, r.config.Disk, r.config.FeatureLevel
-			p.api = r.config.API
+			p.api, p.isTransient = r.config.API, r.config.Transient
 		}
 		p.member = member
 		r.updateCounts(&p)

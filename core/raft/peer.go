@@ -24,6 +24,8 @@ type peer struct {
 	level core.FeatureLevel // last announced, or assumed; zero: none
 	api   string            // last announced; empty: none
 
+	isTransient bool // last announced to this leader, or else that of member
+
 	state        PeerState
 	match        core.Index  // the last entry known to be durable there and equal to ours
 	next         core.Index  // the next entry to send

@@ -142,7 +142,7 @@ func (r *Raft) firstDisks() (core.Membership, bool) {
 		return p.disk
 	})
 	if !m.Placed {
-		next = r.withAPIs(next.AtLevel(level))
+		next = r.withAnnounced(next.AtLevel(level))
 		next.Epoch = r.config.Epoch
 	}
 	return next, named && !next.Equal(m)

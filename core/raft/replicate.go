@@ -269,6 +269,9 @@ func (r *Raft) handleAppendReply(m core.Message) {
 	}
 	p.active, p.priority, p.level, p.amnesia = true, m.Token, m.FeatureLevel(), m.Force
 	p.recordAPI(&m)
+	if is, isStated := m.Transient(); isStated {
+		p.isTransient = is
+	}
 	if r.supportsLease(&m) {
 		p.promisedRound = max(p.promisedRound, m.Round)
 	}

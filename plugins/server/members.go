@@ -123,7 +123,7 @@ func membersChanged(store core.Store, state core.State) (bool, error) {
 			return false, fmt.Errorf("read members: %w", err)
 		}
 		members = members.Place(func(core.Member) core.DiskID { return 0 })
-		members = members.WithAPIs(func(core.Member) string { return "" })
+		members = members.WithAPIs(func(core.Member) string { return "" }).WithoutTransients()
 		members.Placed, members.Level = false, 0
 		if !members.Equal(state.Snapshot.Membership) {
 			return true, nil

@@ -49,7 +49,8 @@ var verbs = []verb{
 			"  raft-client cluster demote 3", nil},
 	{core.ChangeRemove, "remove nodes permanently", false,
 		"Removes nodes, which may then be stopped. A leader transfers leadership first. To\n" +
-			"replace a node, add the new one before you remove the old one.\n\n" +
+			"replace a node, add the new one before you remove the old one. A node that has left\n" +
+			"already is no error.\n\n" +
 			"The replicas of a running node are moved first. A machine with more replicas than\n" +
 			"nodes remain gets fewer, but at least three. A --timeout on the command line also\n" +
 			"limits the wait. The replicas of a node that is down are rebuilt afterwards.\n\n" +

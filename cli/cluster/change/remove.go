@@ -41,6 +41,9 @@ func moveAndRemove(
 		if report, reply, err = planVoters(ctx, s, leaving); err != nil {
 			return nil
 		}
+		leaving = slices.DeleteFunc(leaving, func(id core.NodeID) bool { // some may have left already
+			return len(among(report.Members, []core.NodeID{id})) == 0
+		})
 		isMovable := canMove(d, leaving, report.Members)
 		report.Members = slices.DeleteFunc(report.Members, func(m core.MemberStatus) bool {
 			return slices.Contains(leaving, m.ID)
@@ -103,7 +106,9 @@ func planVoters(
 	plan := core.Change{Plan: true}
 	for _, id := range leaving {
 		step := core.ChangeStep{Op: core.ChangeDemote, Node: id}
-		if m := among(g.Members, []core.NodeID{id}); len(m) > 0 && m[0].Role == "learner" {
+		if m := among(g.Members, []core.NodeID{id}); len(m) == 0 {
+			step.Op = core.ChangeRemove // refused, unless the node has left already
+		} else if m[0].Role == "learner" {
 			step.Op = core.ChangePromote
 		}
 		plan.Steps = append(plan.Steps, step)

@@ -49,8 +49,8 @@ var streams = []Mutant{
 		Test: "TestGatewayFollowsTheMembers", Package: wholeNodes,
 	}, {
 		Name: "a client address stays in the membership after a move", File: "core/raft/change.go",
-		Old:  "} else if r.hasNewAPI() {",
-		New:  "} else if r.hasNewAPI() && false {",
+		Old:  "} else if r.hasAnnouncement() {",
+		New:  "} else if r.hasAnnouncement() && false {",
 		Test: "TestMembershipHasTheAddressesForClients", Package: wholeNodes,
 	}, {
 		Name: "a follower does not announce its address for clients", File: "core/raft/apis.go",

@@ -35,6 +35,7 @@ func Lower(w *whole.World, level core.FeatureLevel) {
 	in, err := backup.NewReader(&saved, "backup")
 	w.Check(err)
 	meta := in.Meta()
+	meta.Snapshot.Membership = meta.Snapshot.Membership.WithoutTransients()
 	meta.Snapshot.Membership.Level = level
 	out, err := backup.NewWriter(&lowered, meta)
 	w.Check(err)

@@ -269,9 +269,11 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 }
 
 // readableIn returns m without what the readers of a version of the file cannot decode: before 10
-// a level that they do not know, before 3 any level and the client addresses, before 2 the disks.
+// the transient members and a level that they do not know, before 3 any level and the client
+// addresses, before 2 the disks.
 func readableIn(format int, m core.Membership) core.Membership {
 	if format < 10 {
+		m = m.WithoutTransients()
 		m.Level = min(m.Level, core.LevelBackup10-1)
 	}
 	if format < 9 {
