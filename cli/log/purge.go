@@ -43,9 +43,9 @@ func newPurge(env connect.Env) *cli.Command {
 		Name: "purge", Usage: "remove the past of a machine from the disks now",
 		Description: "Has each replica of a machine take a snapshot, and remove all earlier entries\n" +
 			"and snapshots from its files. Rows that were deleted or overwritten are then gone, and\n" +
-			"nothing before now can be undone. Backups are not changed. Without --confirm, it only\n" +
-			"prints what it would remove. The exit code is 1 unless all replicas have done it; the\n" +
-			"command can be repeated.\n\n" +
+			"nothing before now can be undone. It reaches neither backups nor the disks of former\n" +
+			"members. Without --confirm, it only prints what it would remove. The exit code is 1\n" +
+			"unless all replicas have done it; the command can be repeated.\n\n" +
 			"  raft-client log purge\n" +
 			"  raft-client log purge --on-machine shop --confirm\n" +
 			"  raft-client log purge --all --confirm",

@@ -137,6 +137,8 @@ type Config struct {
 	problems *problems.List   // of Log, while the node runs
 	agent    *discovery.Agent // nil: the node runs without discovery
 	giveUp   func(error)      // makes Run return before the node has stopped; see watchStop
+
+	isTransient bool // it runs with discovery, and with neither ID nor Discovery.Learner
 }
 
 // Limits of a Config.

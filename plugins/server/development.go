@@ -1,6 +1,8 @@
 package server
 
 import (
+	"time"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -25,6 +27,9 @@ type Development struct {
 	// ShrinkTables divides the limits of sessions and idempotency keys, so that tests reach them
 	// soon. It must be the same on all nodes, at every start; default 1.
 	ShrinkTables int
+	// RemoveAfter replaces the silence after which a leader with discovery removes a learner, so that
+	// tests need not wait for it; default 24 hours.
+	RemoveAfter time.Duration
 	// Budget is the memory for clients, for tests that shrink or watch it; default core.NewBudget(0).
 	Budget *core.Budget
 	// Memory returns the memory limit of the node, or zero for none, and the bytes that it uses beside

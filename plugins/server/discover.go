@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -106,7 +107,7 @@ func (s *seeker) open() error {
 		Address: string(c.discoveryAddress()), Cluster: c.Cluster, Store: c.Store.Name,
 		Machine: c.Machine.Name, Addrs: c.peerAddresses(), API: c.clientsAt(), Zone: c.Zone,
 		IsLearner: c.Discovery.Learner, ReplaceAfter: c.Discovery.ReplaceAfter,
-		ID: c.ID, Path: c.Dir, FS: c.fs(), Log: c.Log,
+		RemoveAfter: c.Development.RemoveAfter, ID: c.ID, Path: c.Dir, FS: c.fs(), Log: c.Log,
 	})
 	return err
 }
@@ -115,7 +116,7 @@ func (s *seeker) open() error {
 func (s *seeker) runAt(ctx context.Context, seat discovery.Seat) error {
 	c := s.config
 	if c.ID == 0 {
-		c.Log = c.Log.With("node", uint64(seat.ID))
+		c.Log, c.isTransient = c.Log.With("node", uint64(seat.ID)), !c.Discovery.Learner
 	}
 	c.ID, c.Dir, c.Join, c.agent = seat.ID, seat.Dir, len(seat.Peers) > 0, s.agent
 	for _, peer := range seat.Peers {
@@ -167,6 +168,10 @@ func (p *parts) attend() (stop func()) {
 		Vacancy: func() roster.Vacancy {
 			after := core.Instant(p.config.replaceReplicasAfter())
 			return roster.Vacancy{After: after, Holders: p.cluster.Holders()}
+		},
+		IsNeeded: func(id core.NodeID) bool {
+			known, _ := p.cluster.Directory().Node(id)
+			return known.Draining || slices.Contains(p.cluster.Holders(), id)
 		},
 		Confirm: p.cluster.CatchUp, Change: p.changeMembers, Audit: p.guard.Audit,
 		RecordFormed: p.records.RecordFormed, RecordRemoval: p.removed, IsRemoved: p.cluster.IsRemoved,

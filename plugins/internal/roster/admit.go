@@ -75,20 +75,20 @@ func (r *Roster) Admit(v View, q Request, now core.Instant) (Grant, error) {
 		steps = append(steps, core.ChangeStep{Op: core.ChangeRemove, Node: dead})
 	}
 	add := core.ChangeStep{Op: core.ChangeAdd, Node: id, Addr: q.Addr, Learner: true}
+	add.Transient = q.Want == 0 && !q.IsLearner && m.Level >= core.LevelTransient
 	return Grant{Node: id, Steps: append(steps, add)}, nil
 }
 
 // vacate returns the learner that a join removes from a full cluster: the longest silent one that
-// holds no replica. Silence counts from the start of the term, so ties are common; the lowest id
-// wins them.
+// holds no replica and, from core.LevelTransient on, is transient. Silence counts from the start of
+// the term, so ties are common; the lowest id wins them.
 func (r *Roster) vacate(v View, rule Vacancy, now core.Instant) (dead core.NodeID, _ error) {
 	for i := range v.Raft.Peers {
 		p := &v.Raft.Peers[i]
-		m := r.members[p.ID]
-		_, isFound := v.Found[p.ID]
-		isDead := m.isSilent && !isFound
-		isIdle := p.Member.Role == core.Learner && !slices.Contains(rule.Holders, p.ID)
-		if isDead && isIdle && (dead == 0 || m.heard < r.members[dead].heard) {
+		mayLeave := p.Member.Transient || v.Raft.Membership.Level < core.LevelTransient
+		isIdle := r.isDeadLearner(v, p) && !slices.Contains(rule.Holders, p.ID)
+		isLongest := dead == 0 || r.members[p.ID].heard < r.members[dead].heard
+		if mayLeave && isIdle && isLongest {
 			dead = p.ID
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
 
-// This file is about departed learners. With discovery, each host that was replaced leaves one: a
-// learner that answers nobody, and holds no replica. No request depends on it.
+// This file is about departed learners. With discovery, each host that was replaced leaves one for
+// a day: a learner that answers nobody, and holds no replica. No request depends on it.
 
 // isSilentLearner reports whether a learner answers neither this client nor a leader that heals.
 func (v *View) isSilentLearner(r *Replica) bool {
@@ -88,9 +88,10 @@ func goneLearners(v *View) []Finding {
 	}
 	f := finding(Warning, causeLearnerGone, v.gone, "%s without replicas: %s %s",
 		count(len(v.gone), "silent learner"), effect, namesOfFirst(v.gone))
-	f.saw("a learner that returns is a spare again; at %d members, a new node takes the place of "+
-		"the one that has been silent longest", core.MaxMembers)
-	v.adviseOnDeparted(&f, "to end this warning, and before cluster upgrade")
+	f.saw("a learner that returns is a spare again; from feature level %d on, a leader that has not "+
+		"heard one for 24 hours removes it, unless it is drained, or ran with --learner or --id",
+		core.LevelTransient)
+	v.adviseOnDeparted(&f, "to end this warning now, and before cluster upgrade")
 	return []Finding{f}
 }
 

@@ -29,9 +29,9 @@ var rosters = []Mutant{
 		Old:  " && !slices.Contains(rule.Holders, p.ID)", New: "",
 	}, {
 		Name: "roster: a join removes a voter",
-		File: rosterPath + "admit.go", Package: "plugins/internal/roster",
+		File: rosterPath + "roster.go", Package: "plugins/internal/roster",
 		Test: "TestJoinAtTheLimitRemovesADeadLearner",
-		Old:  "isIdle := p.Member.Role == core.Learner && ", New: "isIdle := ",
+		Old:  "return p.Member.Role == core.Learner && ", New: "return ",
 	}, {
 		Name: "roster: a node with --learner gets the id of a voter",
 		File: rosterPath + "admit.go", Package: "plugins/internal/roster",

@@ -38,6 +38,7 @@ type Config struct {
 
 	IsLearner    bool          // the node is never promoted automatically
 	ReplaceAfter time.Duration // see roster.Config
+	RemoveAfter  time.Duration // see roster.Config
 
 	// ID is the fixed id of the node, and Path is then its data directory. If it is zero, the node
 	// has the id of a directory in Path, or gets one.

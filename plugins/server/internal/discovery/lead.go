@@ -85,6 +85,7 @@ func (m *member) view(s *survey) roster.View {
 	a, own := m.agent, m.agent.describe()
 	v := roster.View{
 		Raft: m.Raft(), Found: map[core.NodeID]roster.Found{}, IsForming: a.IsForming(),
+		IsNeeded: m.IsNeeded,
 	}
 	zones := map[core.NodeID]string{own.Node: own.Zone}
 	found := membersIn(s, own)

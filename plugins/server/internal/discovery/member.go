@@ -41,6 +41,8 @@ type Node struct {
 	Zone    func(core.NodeID) string // from the machine directory; empty: unknown
 	Vacancy func() roster.Vacancy
 
+	IsNeeded func(core.NodeID) bool // see roster.View
+
 	// Confirm waits until a majority has confirmed the leader.
 	Confirm func(context.Context) error
 	// Change commits a change of the members, if this node leads.
@@ -98,7 +100,10 @@ func (l channelLock) Unlock() { <-l }
 func (a *Agent) Attend(ctx context.Context, n Node) {
 	m := &member{
 		Node: n, agent: a, hurry: make(chan struct{}, 1), mu: make(channelLock, 1),
-		roster:   roster.New(roster.Config{ReplaceAfter: core.Instant(a.config.ReplaceAfter)}),
+		roster: roster.New(roster.Config{
+			ReplaceAfter: core.Instant(a.config.ReplaceAfter),
+			RemoveAfter:  core.Instant(a.config.RemoveAfter),
+		}),
 		changing: make(chan struct{}, 1),
 	}
 	m.status.Store(new(n.Raft()))

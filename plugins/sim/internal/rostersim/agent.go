@@ -105,6 +105,7 @@ func with[K comparable, V any](m map[K]V, key K, value V) map[K]V {
 // view returns the input of the roster.
 func (p *process) view(s raft.Status) roster.View {
 	v := roster.View{Raft: s, Found: p.found, Zones: p.zones, IsForming: p.volume.isForming}
+	v.IsNeeded = func(id core.NodeID) bool { return p.w.needed[id] }
 	if s.Role != raft.Leader {
 		return v
 	}

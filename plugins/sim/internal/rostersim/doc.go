@@ -2,7 +2,8 @@
 // default times. Each node runs a node.Handler on a disk in memory. A model of discovery supplies
 // the roster with surveys that may be outdated, and submits its changes, sometimes late.
 //
-// A seed forms a cluster under faults, lets it rest, and may then kill a voter beside a spare. The
+// A seed forms a cluster under faults, lets it rest, and may then kill a voter beside a spare.
+// Half of the seeds shorten the day after which a silent learner is removed; see leave.go. The
 // rules are in check.go and rest.go. Real discovery runs in cli/internal/lab/whole.
 //
 // Read next: run.go, agent.go, and docs/contribute/testing.md.

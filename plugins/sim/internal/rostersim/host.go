@@ -45,6 +45,7 @@ type volume struct {
 	former    core.NodeID // the last id that was removed
 	history   core.History
 	isForming bool
+	isPinned  bool // its node runs with --id
 	runs      uint32
 }
 
@@ -77,6 +78,9 @@ func (h *host) String() string {
 		h.zone, h.isLearner)
 }
 
+// isTransient reports whether the node of the host runs without --learner and --id.
+func (h *host) isTransient() bool { return !h.isLearner && !h.volume.isPinned }
+
 // runs reports whether the host runs a node with a log.
 func (h *host) runs() bool { return h.process != nil && h.process.Handler != nil }
 
@@ -91,7 +95,8 @@ func (h *host) start() {
 		h.volume.former = id
 	}
 	h.w.Logf("%v starts", h)
-	p := &process{host: h, heard: map[core.NodeID]answers{}, roster: roster.New(roster.Config{})}
+	p := &process{host: h, heard: map[core.NodeID]answers{}}
+	p.roster = roster.New(roster.Config{RemoveAfter: h.w.day})
 	p.Process = h.w.NewProcess(p.stepped)
 	h.process = p
 	if v := h.volume; v.id == 0 || !p.open(core.Membership{}) {
@@ -150,13 +155,16 @@ func (p *process) open(first core.Membership) bool {
 func (p *process) nodeConfig(s core.Store, bodies core.Snapshots, m core.Membership) node.Config {
 	w, v := p.w, p.volume
 	v.runs++
+	if p.isTransient() {
+		delete(w.kept, v.id)
+	}
 	return node.Config{
 		Engine: engine.Config{
 			Node: v.id, Incarnation: v.runs, Disk: v.disk, Tick: int64(tick), Readiness: true,
 			History: v.history, NewHistory: core.HistoryID(w.Rand.Uint64() | 1),
 			SnapshotEntries: w.snapshotEntries, TailEntries: w.snapshotEntries / 2,
 			Raft: raft.Config{
-				Seed: w.Rand.Uint64(), FeatureLevel: core.NewestFeatureLevel(),
+				Seed: w.Rand.Uint64(), FeatureLevel: core.NewestFeatureLevel(), Transient: p.isTransient(),
 				HeartbeatTicks: int(heartbeat / tick), ElectionTicks: int(election / tick),
 			},
 		},

@@ -32,6 +32,11 @@ func (w *world) rest() {
 	if err != nil {
 		w.Fail(ruleRest, "%v; members: %v", err, w.members)
 	}
+	for _, h := range w.hosts {
+		if h.runs() && !h.isTransient() {
+			w.kept[h.volume.id] = true
+		}
+	}
 	isRead := false
 	if !w.Until(restTime, func() bool {
 		if up := w.where((*host).runs); !isRead && len(up) > 0 {
@@ -78,6 +83,8 @@ func (w *world) unrest() error {
 			return fmt.Errorf("%v is no member", h)
 		case m.Addr != h.addr || !leader.hears(m.ID) || m.Role == core.Voter && m.Disk != h.volume.disk:
 			return fmt.Errorf("the leader has %v as %+v", h, m)
+		case m.Transient != h.isTransient():
+			return fmt.Errorf("the membership lacks the flags of %v: %+v", h, m)
 		case h.volume.isForming:
 			return fmt.Errorf("%v serves nobody", h)
 		}

@@ -35,6 +35,9 @@ func run(seed uint64, log io.Writer) *world {
 	if w.Chance(0.4) {
 		w.replaceVoters()
 	}
+	if w.day != fullDay {
+		w.abandonLearners()
+	}
 	return w
 }
 

@@ -23,6 +23,7 @@ type world struct {
 	addresses       int // counts those that were given out
 	zones           int // zero: hosts have none
 	snapshotEntries int
+	day             core.Instant // roster.Config.RemoveAfter
 
 	// Probabilities.
 	hesitation float64 // that a change is submitted late
@@ -40,6 +41,12 @@ func newWorld(seed uint64, log io.Writer) *world {
 	w := &world{World: virtual.NewWorld(seed, log), coverage: map[counter]int{}}
 	w.holders, w.removing = map[core.NodeID]*volume{}, map[core.NodeID]bool{}
 	w.zones, w.snapshotEntries = draw(w, 0, 1, 2, 3, 3), draw(w, 10, 100, 10_000)
+	w.kept, w.needed = map[core.NodeID]bool{}, map[core.NodeID]bool{}
+	w.leaving = map[core.NodeID]bool{}
+	w.day = fullDay
+	if seed&2 != 0 { // the others, which include those of known causes, draw nothing for it
+		w.day = draw(w, 12*second, 25*second, 40*second)
+	}
 	return w
 }
 
@@ -91,13 +98,18 @@ const (
 	voterBack    counter = "voter back during an exchange"
 	outdated     counter = "outdated exchange refused"
 	written      counter = "write acknowledged"
+	left         counter = "removal of a silent learner proposed"
+	stayed       counter = "silent learner kept for its flags"
+	stayedNeeded counter = "silent learner kept for replicas or a drain"
+	dayUpset     counter = "nodes restarted during the day of a learner"
+	learnerBack  counter = "learner back during its day"
 )
 
 // counters lists all of them.
 var counters = []counter{
 	joined, replyLost, joinedAtOnce, joinUpset, idTaken, rejoined, removed, diskLost, destroyed,
 	swapped, recorded, promoted, exchanged, unreplaced, spareKilled, leaderKilled, voterBack, outdated,
-	written, inTurn,
+	written, inTurn, left, stayed, stayedNeeded, dayUpset, learnerBack,
 }
 
 func (w *world) count(c counter) { w.coverage[c]++ }
