@@ -57,7 +57,7 @@ var lists = [][]Mutant{
 	web,
 	functions, providers,
 	space, fullNodes,
-	rosters, healing,
+	rosters, healing, departures,
 	reads,
 	consensus, progress, places, records, storage, service, machine, scenarios, language, flipped(),
 	requests, health, streams, rules, applications, machines,

@@ -27,6 +27,8 @@ type SiteHost struct {
 	IsLearner bool
 	IsCopy    bool // its volume is a copy, so its node may end by itself
 
+	fixedID core.NodeID // its --id beside --discover; zero: none
+
 	names  *Names // nil: the host is in no Site
 	peerIP netip.Addr
 	fuse   *fuse // of the newest process; nil: it has none
@@ -79,6 +81,9 @@ func (h *Host) discover(c *server.Config) {
 	}
 	h.Zone, h.began = cmp.Or(h.Zone, c.Zone), time.Now()
 	c.ID, c.Peers, c.Join, c.Dir, c.Zone = 0, nil, false, h.Path(), h.Zone
+	if h.fixedID != 0 {
+		c.ID, c.Dir = h.fixedID, filepath.Join(h.Path(), fmt.Sprint("node", h.fixedID))
+	}
 	h.process.TakeOver(h.peerIP)
 	h.discoverBy(h.process, c)
 	if !h.cluster.Site.HasFuses {
@@ -98,7 +103,8 @@ func (h *Host) discoverBy(p *memnet.Process, c *server.Config) {
 	id, names := h.ID, h.names
 	c.Cluster = cmp.Or(names.cluster, c.Cluster)
 	c.Discovery = server.Discovery{
-		Names: []string{serviceName}, Learner: h.IsLearner, ReplaceAfter: h.cluster.Site.ReplaceAfter,
+		Names:   []string{cmp.Or(names.name, serviceName)},
+		Learner: h.IsLearner, ReplaceAfter: h.cluster.Site.ReplaceAfter,
 		Open: p.Listen, Dial: names.dialer(p, h.cluster.Authority != nil),
 		Resolve: func(ctx context.Context, _ string) ([]string, error) { return names.lookUp(ctx, id) },
 	}

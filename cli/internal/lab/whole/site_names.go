@@ -33,6 +33,7 @@ const (
 // called from several goroutines.
 type Names struct {
 	cluster string // of a neighbor; otherwise empty
+	name    string // what its nodes discover; empty: serviceName
 
 	mu        sync.Mutex
 	rand      *rand.Rand
