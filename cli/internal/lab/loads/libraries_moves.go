@@ -18,7 +18,7 @@ func libraryMoves() []whole.Part {
 	p.Requires = []string{"moves"}
 	p.Needs = append(p.Needs, whole.SameMembers) // a drain may be refused
 	p.Prepare = func(w *whole.World) {
-		w.Options.Nodes = 4
+		w.Options.Nodes = max(w.Options.Nodes, 4) // another load may need five
 		l.machine = w.PlaceNamed(p.Name, whole.Stamping(1, false))
 	}
 	p.Start = l.startWithoutLibrary
