@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
@@ -146,6 +147,7 @@ func run(ctx, moving context.Context, o Options) (outcome, error) {
 	if err := checkCutOff(ctx, o); err != nil {
 		return outcome{}, err
 	}
+	absent := absentAmong(ctx, s, o.Change)
 	report, reply, err := s.Change(ctx, withSuccessor(ctx, s, o.Change))
 	if mayNeedMoves(o.Change, err) {
 		report, reply, err = moveAndRemove(ctx, moving, o, s, err)
@@ -161,6 +163,9 @@ func run(ctx, moving context.Context, o Options) (outcome, error) {
 	}
 	switch step := o.Change.Steps[0]; step.Op {
 	case core.ChangeRemove:
+		for _, id := range absent {
+			quote.Fprintf(o.Err, "note: node %d had left already\n", id)
+		}
 		if o.Change.Force {
 			warnOfMachines(ctx, o, report.Members)
 		}

@@ -74,6 +74,22 @@ func moveAndRemove(
 	return s.Change(ctx, withSuccessor(ctx, s, o.Change))
 }
 
+// absentAmong returns the nodes of a removal that are no members. Their removal succeeds if they
+// were members once, so a mistyped id would otherwise go unnoticed.
+func absentAmong(ctx context.Context, s *connect.Session, c core.Change) (ids []core.NodeID) {
+	if c.Steps[0].Op != core.ChangeRemove {
+		return nil
+	}
+	status, _ := glance(ctx, s) // the change reports a cluster that does not answer
+	g, isKnown := status.Group(core.DefaultGroup)
+	for _, step := range c.Steps {
+		if isKnown && len(among(g.Members, []core.NodeID{step.Node})) == 0 {
+			ids = append(ids, step.Node)
+		}
+	}
+	return ids
+}
+
 // withSuccessor adds to the removal of one voter the promotion of the spare that the leader would
 // promote afterwards. The cluster then never has fewer voters.
 func withSuccessor(ctx context.Context, s *connect.Session, c core.Change) core.Change {
