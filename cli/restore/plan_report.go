@@ -25,6 +25,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/backup"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -141,8 +142,10 @@ func unloadable(err error) error {
 func classify(err error) error {
 	err = backupurl.ExitError(err)
 	errno, isSystem := errors.AsType[syscall.Errno](err)
-	isOfHost := errors.Is(err, moment.ErrMemory) || errors.Is(err, errUnloadable) ||
-		errors.Is(err, machineplugin.ErrNoPlugin) ||
+	isOfBinary := errors.Is(err, errUnloadable) || errors.Is(err, machineplugin.ErrNoPlugin) ||
+		errors.Is(err, core.ErrLacksCommand) || errors.Is(err, scripting.ErrLibrary) ||
+		errors.Is(err, scripting.ErrLanguage)
+	isOfHost := isOfBinary || errors.Is(err, moment.ErrMemory) ||
 		errors.Is(err, context.Canceled) || errno == syscall.ENOSPC || isInTemporaryFile(err)
 	isOfStore := errors.Is(err, archive.ErrNoAnswer) || errors.Is(err, fs.ErrPermission) ||
 		isSystem && errno != syscall.ENOENT

@@ -28,6 +28,8 @@ type Commands struct {
 	// Waiting has the commands that only some nodes have, each with the nodes that have not reported
 	// it.
 	Waiting map[string][]core.NodeID `json:"waiting,omitempty"`
+	// Suspended has the waiting commands that were enabled before, sorted.
+	Suspended []string `json:"suspended,omitempty"`
 }
 
 // IsEnabled reports whether calls of a command run.

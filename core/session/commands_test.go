@@ -27,7 +27,7 @@ func (m *listed) CommandName(call []byte) string {
 }
 
 func (w *writer) enable(n uint64, enabled string, waiting map[string][]core.NodeID) core.Entry {
-	return w.byNode(access.OfCommands, Commands{n, "bank", strings.Fields(enabled), waiting})
+	return w.byNode(access.OfCommands, Commands{n, "bank", strings.Fields(enabled), waiting, nil})
 }
 
 // upgradeLog returns entries with their results. The command b runs only in the last four.

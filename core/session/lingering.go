@@ -33,7 +33,7 @@ func (m *Machine) Lingering() (c Call) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.wasSeen {
-		c = Call{slices.Clone(r.call.Entries), r.call.Query}
+		c = Call{slices.Clone(r.call.Entries), slices.Clone(r.call.Query)}
 	}
 	r.wasSeen = true
 	return c

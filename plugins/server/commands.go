@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/node"
@@ -9,17 +10,29 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 )
 
+// minCommandsTimeout is the least time that a member has to report its commands.
+const minCommandsTimeout = time.Second
+
 // newEnabler returns the part that enables the commands of a machine in Go.
 func (p *parts) newEnabler(n *node.Node) (*commands.Enabler, error) {
 	c := &p.config
 	return commands.New(commands.Config{
 		Node: c.ID, Machine: c.Machine.Name, Lister: p.replicas.Default().Contract().CommandLister,
-		Log: c.Log, Service: n, Applied: n.Commands(),
+		Log: c.Log, Service: n, Applied: n.Commands(), Timeout: max(2*c.Election, minCommandsTimeout),
 		Group: func() core.GroupStatus { return p.cluster.Group(core.DefaultGroup) },
 		Ask: func(ctx context.Context, id core.NodeID) ([]byte, error) {
 			return p.machines.AskCommands(ctx, id) // which needs the enabler
 		},
 	})
+}
+
+// callAtGate is callIn for commands.Enabler.Gate. The list of a stalled replica is outdated, so its
+// node leaves all calls to the leader.
+func (p *parts) callAtGate(r *core.Request) ([]byte, bool) {
+	if p.keeper.LeaderIfStalled(core.DefaultGroup) != 0 {
+		return nil, false
+	}
+	return p.callIn(r)
 }
 
 // callIn returns the machine's command in a request that has passed the guard, and whether there is

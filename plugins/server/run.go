@@ -20,9 +20,9 @@ import (
 // leadership. Errors: *ConfigError, those of package plugins and of the machine, core.ErrCorrupt
 // for damaged data, and the error that made the node stop by itself.
 //
-// If a command or a query blocks its machine 10 s after ctx has ended, Run returns an error that
-// names it. The data directory then stays locked until that call returns. Run waits without a limit
-// for a machine that takes or restores a snapshot.
+// If a command or a query blocks a machine in Go 10 s after ctx has ended, Run returns an error
+// that names it. The data directory then stays locked until that call returns. Run waits without a
+// limit for a query of a core.View, and for a machine that takes or restores a snapshot.
 func Run(ctx context.Context, c Config) error {
 	err := runUnlessStuck(ctx, c, func(core.Host, string) {})
 	if errors.Is(err, records.ErrInterrupted) {

@@ -70,7 +70,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Transfer: p.machines.Transfer, ScriptIn: p.scriptIn, SubmitScript: p.machines.SubmitScript,
 		LeaderIfStalled: p.keeper.LeaderIfStalled, IsUnrestored: p.isUnrestored,
 	})
-	if p.guard, err = guard.New(p.guardConfig(p.enabler.Gate(below, p.callIn))); err != nil {
+	if p.guard, err = guard.New(p.guardConfig(p.enabler.Gate(below, p.callAtGate))); err != nil {
 		return l, err
 	}
 	clients, program, routes := core.Service(p.guard), p.guard.Trusted(), p.guard.Routes()

@@ -68,6 +68,10 @@ func (c Choice) Load(
 	if err != nil && !isCertain {
 		err = errUnreadable(plugin, err)
 	}
+	if err == nil && m.Commands() != nil && session.ContractOf(m.Inner()).CommandLister == nil {
+		err = refuse("the data list the commands of machine %s, but this binary's machine does not; "+
+			"run the command with the binary of its nodes", plugin)
+	}
 	if err = cmp.Or(in.err, err); err != nil { // a machine may take a timeout for damage
 		_ = m.Close() // nothing of it lasts
 		return Machine{}, err

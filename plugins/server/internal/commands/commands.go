@@ -29,8 +29,8 @@ import (
 )
 
 const (
-	period     = 100 * time.Millisecond // between two rounds of questions
-	answerTime = time.Second            // bounds the wait for the members, and that for the entry
+	// period is the time between two rounds of questions.
+	period = 100 * time.Millisecond
 
 	// maxReportBytes leaves room in a session.Commands for the nodes that each command waits for.
 	maxReportBytes = session.MaxCommandsBytes / 8
@@ -42,6 +42,8 @@ type Config struct {
 	Machine string             // the name of the plugin
 	Lister  core.CommandLister // nil: the machine is none
 	Log     *slog.Logger
+
+	Timeout time.Duration // of a question to a member, and of the entry with a list
 
 	Service core.Service             // the node
 	Group   func() core.GroupStatus  // of core.DefaultGroup
@@ -121,8 +123,8 @@ func (e *Enabler) isDue(g core.GroupStatus) bool {
 	return g.AppliedIndex >= e.backlog
 }
 
-// isChecked reports whether the group enables commands. One that has a list goes on after a
-// recovery has lowered its level.
+// isChecked reports whether the group enables commands. A restored group has a list before its
+// membership has a level.
 func (e *Enabler) isChecked(level core.FeatureLevel) bool {
 	return level >= core.LevelCommands || e.config.Applied() != nil
 }
@@ -131,7 +133,8 @@ func (e *Enabler) isChecked(level core.FeatureLevel) bool {
 func (e *Enabler) update(ctx context.Context, members []core.MemberStatus) bool {
 	p, before := e.ask(ctx, members), e.config.Applied()
 	switch {
-	case before == nil && !p.isComplete():
+	case before == nil && !p.hasMajority():
+		e.config.Log.Warn("calls wait, because no majority of the voters has reported its commands")
 		return false
 	case before == nil && p.hasUnlisted(): // that member would stop at the next call
 		return true
@@ -144,13 +147,13 @@ func (e *Enabler) update(ctx context.Context, members []core.MemberStatus) bool 
 
 // ask asks the members for their commands.
 func (e *Enabler) ask(ctx context.Context, members []core.MemberStatus) poll {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, e.config.Timeout)
 	defer cancel()
 	p := make(poll, len(members))
 	var asking sync.WaitGroup
 	for i, s := range members {
 		m := &p[i]
-		m.id, m.isVoter, m.isAlive = s.ID, s.Role == "voter" || s.Outgoing, s.Alive
+		m.id, m.isVoter = s.ID, s.Role == "voter" || s.Outgoing
 		if m.isLeader = s.ID == e.config.Node; m.isLeader {
 			m.report = &e.own
 		} else {
@@ -173,7 +176,7 @@ func (e *Enabler) reportOf(ctx context.Context, id core.NodeID) *report {
 
 // propose reports whether a list was applied. Otherwise the next round decides again.
 func (e *Enabler) propose(ctx context.Context, c session.Commands) bool {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, e.config.Timeout)
 	defer cancel()
 	stamp := access.Stamp{Content: access.OfCommands, User: access.NodeUser}
 	_, err := new(api.Sender).Do(ctx, e.config.Service, core.Request{

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -11,12 +12,12 @@ import (
 )
 
 // pollOf returns a poll in which node 1 leads. Each member is a word: the letters of its commands,
-// "-" if it is down, or "?" if it is alive and has not answered. A learner begins with "~".
+// or "-" if it is silent. A learner begins with "~".
 func pollOf(text string) (p poll) {
 	for i, word := range strings.Fields(text) {
 		names, isLearner := strings.CutPrefix(word, "~")
-		m := member{id: core.NodeID(i + 1), isVoter: !isLearner, isLeader: i == 0, isAlive: names != "-"}
-		if names != "-" && names != "?" {
+		m := member{id: core.NodeID(i + 1), isVoter: !isLearner, isLeader: i == 0}
+		if names != "-" {
 			m.report = &report{true, strings.Split(names, "")}
 		}
 		p = append(p, m)
@@ -29,6 +30,7 @@ func TestDecisions(t *testing.T) {
 		Number: 1, Enabled: []string{"a"}, Waiting: map[string][]core.NodeID{"b": {3}},
 	}
 	enabled := session.Commands{Number: 1, Enabled: []string{"a", "b"}}
+	suspended := pollOf("ab - a").decide(enabled)
 	for name, c := range map[string]struct {
 		before     session.Commands
 		poll, want string
@@ -48,6 +50,8 @@ func TestDecisions(t *testing.T) {
 		"leader taken back":               {enabled, "a ab ab", "[a] map[b:[1]]"},
 		"needed voter taken back":         {enabled, "ab - a", "[a] map[b:[2 3]]"},
 		"half of the voters taken back":   {enabled, "ab ab a a", "[a] map[b:[3 4]]"},
+		"needed voter upgraded again":     {suspended, "ab - ab", "[a b] map[]"},
+		"needed voter down again":         {suspended, "ab - -", "[a] map[b:[2 3]]"},
 		"command removed from all voters": {enabled, "a a a", "[a] map[]"},
 	} {
 		next := pollOf(c.poll).decide(c.before)
@@ -58,11 +62,11 @@ func TestDecisions(t *testing.T) {
 	}
 }
 
-func TestFirstListNeedsAMajorityAndAllLivingVoters(t *testing.T) {
+func TestFirstListNeedsAMajority(t *testing.T) {
 	for text, want := range map[string]bool{
-		"a": true, "a a -": true, "a a a ~?": true, "a a ?": false, "a - - ~a ~a": false,
+		"a": true, "a a -": true, "a a a ~-": true, "a a - -": false, "a - - ~a ~a": false,
 	} {
-		if got := pollOf(text).isComplete(); got != want {
+		if got := pollOf(text).hasMajority(); got != want {
 			t.Errorf("%s: got %t, want %t", text, got, want)
 		}
 	}
@@ -104,6 +108,44 @@ func TestLeaderDelaysCallsThatMightStopIt(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: delays %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+// passed records the requests that a gate passes on, and those that it answers as busy.
+type passed struct {
+	core.Service
+	calls, busy string
+}
+
+func (p *passed) Submit(requests []core.Request) {
+	for _, r := range requests {
+		p.calls += string(r.Data)
+	}
+}
+
+func (p *passed) Replied(token uint64, r core.Reply) {
+	if errors.Is(r.Err, core.ErrBusy) {
+		p.busy += string(rune(token))
+	}
+}
+
+func TestGateDelaysOnlyOwnCommandsThatTheListLacks(t *testing.T) {
+	list := &session.Commands{Enabled: []string{"a"}, Waiting: map[string][]core.NodeID{"b": {2}}}
+	own := letters{"a", "b", "c"}
+	e, err := New(Config{Lister: own, Applied: func() *session.Commands { return list }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := new(passed)
+	var requests []core.Request
+	for _, name := range "cabccdc" {
+		requests = append(requests, core.Request{
+			Group: core.DefaultGroup, Data: []byte(string(name)), Caller: p, Token: uint64(name),
+		})
+	}
+	e.Gate(p, func(r *core.Request) ([]byte, bool) { return r.Data, true }).Submit(requests)
+	if p.calls != "abd" || p.busy != "cccc" {
+		t.Errorf("passed %q and delayed %q, want abd and cccc", p.calls, p.busy)
 	}
 }
 

@@ -19,7 +19,6 @@ type member struct {
 	id       core.NodeID
 	isVoter  bool
 	isLeader bool
-	isAlive  bool    // it answers Raft's messages
 	report   *report // nil: it has not answered
 }
 
@@ -62,30 +61,14 @@ func (p poll) tally(name string) (t tally) {
 	return t
 }
 
-// staysEnabled reports whether the cluster can go on running an enabled command. A call stops each
-// node that lacks the command, so these must include neither the leader nor a voter that the
-// majority needs.
-func (t tally) staysEnabled() bool {
-	isMajoritySafe := t.votersWithout == 0 || t.votersWith > t.voters/2
-	return isMajoritySafe && !t.leaderLacks
-}
+// canRun reports whether the cluster goes on after a call of a command. The call stops each node
+// that lacks the command, so the leader and a majority of the voters must have it.
+func (t tally) canRun() bool { return t.votersWith > t.voters/2 && !t.leaderLacks }
 
-// isComplete reports whether a poll can decide the first commands of a cluster. A voter that is
-// down must not keep a cluster from serving, so it has no say.
-func (p poll) isComplete() bool {
-	voters, answers := 0, 0
-	for _, m := range p {
-		switch {
-		case !m.isVoter:
-		case m.report != nil:
-			voters, answers = voters+1, answers+1
-		case m.isAlive:
-			return false
-		default:
-			voters++
-		}
-	}
-	return answers > voters/2
+// hasMajority reports whether a majority of the voters has answered.
+func (p poll) hasMajority() bool {
+	t := p.tally("")
+	return t.voters-len(t.silent) > t.voters/2
 }
 
 // hasUnlisted reports whether the machine of a member does not list its commands.
@@ -94,7 +77,12 @@ func (p poll) hasUnlisted() bool {
 }
 
 // decide returns the commands that follow before, which has the number zero in a cluster that has
-// none yet.
+// none yet. The rules are:
+//
+//  1. A command is enabled once no member lacks it, and no voter is silent.
+//  2. It is suspended if the leader or a voter lacks it, and the cluster cannot run it.
+//  3. It is enabled again once the cluster can run it.
+//  4. It is forgotten once no member has it, and no voter is silent.
 func (p poll) decide(before session.Commands) session.Commands {
 	names := slices.AppendSeq(slices.Clone(before.Enabled), maps.Keys(before.Waiting))
 	for _, m := range p {
@@ -109,15 +97,19 @@ func (p poll) decide(before session.Commands) session.Commands {
 	for _, name := range slices.Compact(names) {
 		t := p.tally(name)
 		if before.Number == 0 {
-			t.silent = nil // see isComplete
+			t.silent = nil // a voter that is down must not keep a new cluster from serving
 		}
 		missing := slices.Sorted(slices.Values(slices.Concat(t.lacking, t.silent)))
-		isKept := before.IsEnabled(name) && t.staysEnabled()
+		wasEnabled := before.IsEnabled(name) || slices.Contains(before.Suspended, name)
+		isUndisputed := before.IsEnabled(name) && t.votersWithout == 0 && !t.leaderLacks
 		switch {
-		case isKept, len(missing) == 0:
+		case len(missing) == 0, isUndisputed, wasEnabled && t.canRun():
 			next.Enabled = append(next.Enabled, name)
 		case t.isReported, len(t.silent) > 0:
 			next.Waiting[name] = missing
+			if wasEnabled {
+				next.Suspended = append(next.Suspended, name)
+			}
 		}
 	}
 	return next

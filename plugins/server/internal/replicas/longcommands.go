@@ -1,7 +1,6 @@
 package replicas
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -57,14 +56,12 @@ func (s *Set) WatchCommands() (stop func()) {
 	})
 }
 
-// Blocking describes a long command or query that runs now, or returns "".
+// Blocking describes a long command or query that a machine in Go runs now, or returns "". The
+// limit of steps ends each call of a script.
 func (s *Set) Blocking() string {
-	for _, r := range append(s.Others(), s.first) {
-		for _, c := range r.long.status(time.Now()) {
-			if c.Running {
-				return fmt.Sprintf("%s (%s of machine %s)", c.Subject(), c.Place(),
-					cmp.Or(r.name, core.DefaultMachine))
-			}
+	for _, c := range s.first.long.status(time.Now()) {
+		if c.Running && !s.first.IsScripted() {
+			return fmt.Sprintf("%s (%s of machine %s)", c.Subject(), c.Place(), core.DefaultMachine)
 		}
 	}
 	return ""

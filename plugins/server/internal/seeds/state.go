@@ -101,7 +101,7 @@ func readBackup(m *session.Machine, file io.Reader) (backup.Meta, error) {
 	}
 	meta := body.Meta()
 	switch {
-	case errors.Is(unreadable, core.ErrCorrupt): // so the state of another machine looks to a script
+	case errors.Is(unreadable, core.ErrCorrupt): // a script reports a foreign state as damaged
 		return meta, fmt.Errorf("the checksums are correct, but the state of %q is not that of a Lua "+
 			"script; only tidelock restore takes another machine", cmp.Or(meta.Machine, meta.Plugin))
 	case unreadable != nil:
