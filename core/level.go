@@ -99,7 +99,7 @@ const (
 
 	LevelLeftMigrations = FeatureLevel9 // every rollback or undo that leaves data migrated records it
 
-	LevelCommands = FeatureLevel9 // the enabled commands of a CommandLister are replicated
+	LevelCommands  = FeatureLevel9 // the enabled commands of a CommandLister are replicated
 	LevelTransient = FeatureLevel9 // the membership says which members a leader may remove by itself
 )
 
