@@ -45,7 +45,7 @@ func errUnrelated(ctx context.Context, bucket archive.Bucket, all []*generation)
 
 // byLikelihood sorts generations by the entries that they have got since a fork: those of old hosts
 // and of trials are few. Without a fork, all entries count, unless another generation continues
-// them. It also returns why the first is the likeliest.
+// them. It also returns what sets the first apart.
 func byLikelihood(
 	ctx context.Context, all []*generation, fork time.Time,
 ) (_ []*generation, why string, err error) {
@@ -107,8 +107,10 @@ func errChoose(ctx context.Context, all []*generation, fork time.Time, reason er
 		}
 	}
 	return exit.Usagef("%w; add a file to the URL as below. To end this refusal, give the cluster "+
-		"that you keep a new backup URL, and keep all files here: they have its earlier states. The "+
-		"first choice is the likeliest, because it %s:%s", openChoice{reason}, why, list.String())
+		"that you keep a new backup URL, and keep all files here: they have its earlier states. A "+
+		"drill can have more entries than a quiet cluster, so compare the times of the last backups, "+
+		"and read each state with query --from. The first history %s:%s",
+		openChoice{reason}, why, list.String())
 }
 
 // choices returns a line for each backup.
