@@ -20,8 +20,8 @@ type CheckedStore interface {
 	Repair(pace func(bytes int) error) error
 }
 
-// OwningStore is a Store that knows its files. It shares its directory with the state machine, so a
-// node can warn of the machine's files only beside such a store.
+// OwningStore is a Store that knows its files. Up to release 0.8, the state machine shared the
+// directory of the store. Only beside such a store can a node tell whether it has files there.
 type OwningStore interface {
 	Store
 	// OwnsFile reports whether the store may have made an entry of this name in its directory.

@@ -9,6 +9,7 @@
 //	replicas.json     its replicas of machines other than the default, if it has ever had any
 //	digests.json      the digests that the replay of its next start is compared with
 //	backups.json      where its scheduled backups go, and the last ones that it has seen there
+//	machine/          the Env.Dir of a state machine in Go
 //	recovered.json    the audit of the last recovery without a quorum
 //	recovering.json   the plan of a recovery of all nodes, while it is carried out
 //
@@ -104,6 +105,9 @@ func readLimited(fsys vfs.FS, path string, maxBytes int64, found any) error {
 	}
 	return err
 }
+
+// Machine returns the directory for the files of a state machine in Go.
+func Machine(dir string) string { return filepath.Join(dir, "machine") }
 
 // HasFiles reports whether a directory has files. The directory need not exist. Files that the
 // system creates by itself do not count; see vfs.IsIncidental.

@@ -17,27 +17,47 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-func (c Config) openMachine() (core.StateMachine, error) {
-	return plugins.OpenMachine(c.Machine.Name, c.env(), c.Machine.Options)
+// machineDir returns Env.Dir of the machine. Releases up to 0.8 gave it the directory of the store,
+// which it keeps until prepareMachineDir has seen that it has no files there.
+func (c Config) machineDir() string {
+	own := nodedir.Machine(c.Dir)
+	_, missing := os.Stat(own)
+	if hasLog, _ := nodedir.HasFiles(vfs.OS(), c.storeDir()); hasLog && missing != nil {
+		return c.storeDir()
+	}
+	return own
 }
 
-// warnOfMachineFiles warns of the files that a machine in Go has left in Env.Dir. It shares that
-// directory with the store, which has to tell its own files.
-func warnOfMachineFiles(c Config, store core.Store) {
-	owner, ok := store.(core.OwningStore)
-	if !ok || c.Machine.Name == defaults.Machine {
-		return
+func (c Config) openMachine() (core.StateMachine, error) {
+	env := c.env()
+	env.Dir = c.machineDir()
+	return plugins.OpenMachine(c.Machine.Name, env, c.Machine.Options)
+}
+
+// prepareMachineDir gives a machine in Go a directory of its own, unless it may have files in dir,
+// the result of machineDir before the store was opened. It warns of such files.
+func prepareMachineDir(c Config, dir string, store core.Store) error {
+	owner, knowsFiles := store.(core.OwningStore)
+	isShared := dir == c.storeDir()
+	isUnknown := isShared && !knowsFiles
+	if c.Machine.Name == defaults.Machine || isUnknown {
+		return nil
 	}
-	files, _ := os.ReadDir(c.storeDir()) // a store without files has no directory
+	files, _ := os.ReadDir(dir) // it may not exist yet
 	for _, f := range files {
-		if !owner.OwnsFile(f.Name()) && !vfs.IsIncidental(f.Name()) {
+		isOfStore := isShared && owner.OwnsFile(f.Name())
+		if !isOfStore && !vfs.IsIncidental(f.Name()) {
 			c.Log.Warn(fmt.Sprintf("machine %s has left files in Env.Dir, such as %s. Its state is "+
 				"rebuilt from the snapshot and the log at every start, so state in files gets commands "+
-				"twice. Keep the state in memory, and remove the machine's files", c.Machine.Name,
-				filepath.Join(c.storeDir(), f.Name())), "part", "machine")
-			return
+				"twice. Keep the state in memory, and remove that file by hand", c.Machine.Name,
+				filepath.Join(dir, f.Name())), "part", "machine")
+			return nil
 		}
 	}
+	if err := c.fs().MkdirAll(nodedir.Machine(c.Dir)); err != nil {
+		return fmt.Errorf("create the directory of the machine: %w", err)
+	}
+	return nil
 }
 
 // checkMachine checks that the data of the directory are those of the configured machine. Another

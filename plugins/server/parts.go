@@ -104,6 +104,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	if err != nil {
 		return nil, err
 	}
+	machineDir := c.machineDir()
 	store, err := plugins.OpenStore(c.Store.Name, c.env(), c.Store.Options)
 	if err != nil {
 		return nil, err
@@ -116,7 +117,9 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	if err := p.ended.Shrink(); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	warnOfMachineFiles(c, store)
+	if err := prepareMachineDir(c, machineDir, store); err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
 	p.logPanics = scripting.LogPanics(c.Log)
 	if r.Identity().Removed {
 		p.cluster.SetRemoved()

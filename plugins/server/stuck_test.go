@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/scripting/gomachine"
@@ -175,7 +176,7 @@ func TestFilesOfAMachineAreReportedAndKept(t *testing.T) {
 	}
 	c := aloneWith(t.TempDir(), "spec")
 	c.Store.Name = "wal"
-	path := filepath.Join(c.storeDir(), "db", "counter")
+	path := filepath.Join(c.machineDir(), "db", "counter")
 	err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600))
 	if err != nil {
 		t.Fatal(err)
@@ -184,7 +185,7 @@ func TestFilesOfAMachineAreReportedAndKept(t *testing.T) {
 	must(n.Call(t.Context(), "tick"))
 	why := whyOf(n)
 	_, err = os.Stat(path)
-	if err := errors.Join(err, n.Close()); err != nil || !strings.Contains(why, c.storeDir()) {
+	if err := errors.Join(err, n.Close()); err != nil || !strings.Contains(why, c.machineDir()) {
 		t.Errorf("got %v and the findings %s, want the file, and a warning", err, why)
 	}
 }
@@ -194,7 +195,10 @@ func TestFilesOfAStoreAreNotReported(t *testing.T) {
 		c := aloneWith(t.TempDir(), "spec")
 		c.Store, c.SnapshotEntries = Plugin{Name: store}, 2
 		for start := range 3 {
-			if start == 2 {
+			if start == 1 { // as in the directory of an earlier release
+				must(0, os.Remove(nodedir.Machine(c.Dir)))
+			} else if start == 2 {
+				must(0, os.Remove(nodedir.Machine(c.Dir)))
 				must(0, os.WriteFile(filepath.Join(c.Dir, store, "counter"), nil, 0o600))
 			}
 			n := must(Start(t.Context(), c))
@@ -204,6 +208,9 @@ func TestFilesOfAStoreAreNotReported(t *testing.T) {
 			why := whyOf(n)
 			if err := n.Close(); err != nil || strings.Contains(why, "has left files") != (start == 2) {
 				t.Errorf("%s, start %d: got %v and the findings %s", store, start, err, why)
+			}
+			if isShared := c.machineDir() == c.storeDir(); isShared != (start == 2) {
+				t.Errorf("%s, start %d: the machine has %s", store, start, c.machineDir())
 			}
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -130,6 +131,9 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		}
 		err = nodedir.WriteUnrestored(m.fs, r.Dir, done.notes)
 	}
+	if err == nil && done.plugin != defaults.Machine { // or it would share that of the store
+		err = m.fs.MkdirAll(nodedir.Machine(r.Dir))
+	}
 	if err == nil {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
 		owner.After = done.History // the first leader begins the new history
@@ -141,7 +145,7 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 	}
 	if err != nil {
 		err = errors.Join(err, os.RemoveAll(r.Env.Dir), os.RemoveAll(nodedir.Snapshots(r.Dir)),
-			nodedir.WriteUnrestored(m.fs, r.Dir, nil))
+			os.RemoveAll(nodedir.Machine(r.Dir)), nodedir.WriteUnrestored(m.fs, r.Dir, nil))
 	}
 	return err
 }
@@ -258,7 +262,9 @@ func (r *RestoreRequest) load(snapshots core.Snapshots, done *Restored) error {
 
 func (r *RestoreRequest) loadFrom(state io.Reader) (machineplugin.Machine, error) {
 	choice := machineplugin.Choice{Name: r.Machine, Options: r.MachineOptions}
-	return choice.Load(r.of, state, r.Env, nil)
+	env := r.Env
+	env.Dir = nodedir.Machine(r.Dir)
+	return choice.Load(r.of, state, env, nil)
 }
 
 // The notes about outside calls after a restore; see outbox.IsPaused.
