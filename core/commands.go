@@ -1,10 +1,16 @@
 package core
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
 
 // CommandLister is a StateMachine whose later versions may add commands. From LevelCommands on, the
 // group replicates which commands are enabled, and Apply gets no call of another. The leader
-// enables a command once every voter, and every learner that answers, has reported it.
+// enables a command once every voter, and every learner that answers, has reported it. It suspends
+// the command while a voter answers without it.
 //
 // Both methods may be called from any goroutine, and their results never change.
 type CommandLister interface {
@@ -25,3 +31,56 @@ const CodeNotEnabled = "not_enabled"
 // ErrLacksCommand stops a node at an entry that calls an enabled command which its CommandLister
 // lacks. Skipping the entry would make replicas differ.
 var ErrLacksCommand = errors.New("core: a command is needed")
+
+// CommandList says which commands of a CommandLister are enabled. Its JSON form is part of the
+// formats of the log and of snapshots.
+type CommandList struct {
+	Number  uint64   `json:"number"`            // 1 for the first, 2 for the next
+	Machine string   `json:"machine"`           // its name, for the failures of calls
+	Enabled []string `json:"enabled,omitempty"` // sorted
+
+	// Waiting has the commands that only some nodes have, each with the nodes that have not reported
+	// it.
+	Waiting map[string][]NodeID `json:"waiting,omitempty"`
+	// Suspended has the waiting commands that were enabled before, sorted.
+	Suspended []string `json:"suspended,omitempty"`
+}
+
+// IsEnabled reports whether calls of a command run.
+func (c *CommandList) IsEnabled(name string) bool {
+	_, ok := slices.BinarySearch(c.Enabled, name)
+	return ok
+}
+
+// Has reports whether a command is enabled or waiting.
+func (c *CommandList) Has(name string) bool {
+	return c.IsEnabled(name) || len(c.Waiting[name]) > 0
+}
+
+// MayHaveRun reports whether a command is enabled or suspended.
+func (c *CommandList) MayHaveRun(name string) bool {
+	return c.IsEnabled(name) || slices.Contains(c.Suspended, name)
+}
+
+// Refusal returns the failure of a call of a command that is not enabled. Sessions record it, so
+// its text must never change.
+func (c *CommandList) Refusal(name string) *Failure {
+	if nodes := c.Waiting[name]; len(nodes) > 0 {
+		return &Failure{CodeNotEnabled, fmt.Sprintf("the command %.64q of %s is not enabled yet; "+
+			"run %s with a binary that has it", name, c.Machine, listNodes(nodes))}
+	}
+	return &Failure{"unknown_command", fmt.Sprintf("%s has no command %.64q; it has: %s",
+		c.Machine, name, strings.Join(c.Enabled, ", "))}
+}
+
+// listNodes returns a text such as "node 1" or "nodes 1, 3".
+func listNodes(ids []NodeID) string {
+	list := make([]string, len(ids))
+	for i, id := range ids {
+		list[i] = fmt.Sprint(uint64(id))
+	}
+	if len(list) == 1 {
+		return "node " + list[0]
+	}
+	return "nodes " + strings.Join(list, ", ")
+}

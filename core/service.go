@@ -126,6 +126,10 @@ type NodeStatus struct {
 	// UptimeMS is how long the node has been open to its peers. Zero: a version before 0.3.
 	UptimeMS int64 `json:"uptime_ms,omitempty"`
 
+	// Commands are those of a default machine that is a CommandLister, as this node has applied them.
+	// They must not be changed.
+	Commands *CommandList `json:"commands,omitempty"`
+
 	// LongCommands are the newest entries that have run for a second or more, oldest first.
 	LongCommands []LongCommand `json:"long_commands,omitempty"`
 	// LostKeys are the source locations at which the script has lost table keys.

@@ -21,7 +21,7 @@ const (
 	OfFloor     Content = 6 // a Floor in JSON, in another group
 
 	OfSizeLimit Content = 7 // a session.SizeLimit in JSON; needs core.LevelMaxSize
-	OfCommands  Content = 8 // a session.Commands in JSON; needs core.LevelCommands
+	OfCommands  Content = 8 // a core.CommandList in JSON; needs core.LevelCommands
 )
 
 // Stamp names the user of an entry of kind core.EntrySession, whose data it begins.

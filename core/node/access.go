@@ -16,7 +16,7 @@ func (n *Node) Access(g core.GroupID) func() *access.State { return n.handler.Ac
 func (n *Node) Directory() func() *directory.Directory { return n.handler.Directory() }
 
 // Commands is Directory for the enabled commands; see session.Machine.Commands.
-func (n *Node) Commands() func() *session.Commands {
+func (n *Node) Commands() func() *core.CommandList {
 	m, _ := n.handler.states.Load(core.DefaultGroup)
 	return m.(*session.Machine).Commands
 }

@@ -4,68 +4,23 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/internal/strictjson"
 )
 
-// MaxCommandsBytes bounds the JSON of Commands.
-const MaxCommandsBytes = 1 << 20
-
-// Commands says which commands of a core.CommandLister are enabled. It is the content of a stamp
-// access.OfCommands, and replaces the Commands before it. Until the first, the machine gets every
-// call. The JSON form is part of the formats of the log and of snapshots.
+// A core.CommandList is the content of a stamp access.OfCommands, and replaces the list before it.
+// Until the first, the machine gets every call.
 //
 // A call is judged when it is applied, after its session or key was looked up. So the result
 // follows from the log alone, and a repeated call that has run before is never refused.
-type Commands struct {
-	Number  uint64   `json:"number"`            // 1 for the first, 2 for the next
-	Machine string   `json:"machine"`           // its name, for the failures of calls
-	Enabled []string `json:"enabled,omitempty"` // sorted
 
-	// Waiting has the commands that only some nodes have, each with the nodes that have not reported
-	// it.
-	Waiting map[string][]core.NodeID `json:"waiting,omitempty"`
-	// Suspended has the waiting commands that were enabled before, sorted.
-	Suspended []string `json:"suspended,omitempty"`
-}
+// MaxCommandsBytes bounds the JSON of a core.CommandList.
+const MaxCommandsBytes = 1 << 20
 
-// IsEnabled reports whether calls of a command run.
-func (c *Commands) IsEnabled(name string) bool {
-	_, ok := slices.BinarySearch(c.Enabled, name)
-	return ok
-}
-
-// Has reports whether a command is enabled or waiting.
-func (c *Commands) Has(name string) bool { return c.IsEnabled(name) || len(c.Waiting[name]) > 0 }
-
-// refusal returns the failure of a call of a command that is not enabled. Sessions record it, so
-// its text must never change.
-func (c *Commands) refusal(name string) core.Result {
-	if nodes := c.Waiting[name]; len(nodes) > 0 {
-		return failure(core.CodeNotEnabled, fmt.Sprintf("the command %.64q of %s is not enabled yet; "+
-			"run %s with a binary that has it", name, c.Machine, listNodes(nodes)))
-	}
-	return failure("unknown_command", fmt.Sprintf("%s has no command %.64q; it has: %s",
-		c.Machine, name, strings.Join(c.Enabled, ", ")))
-}
-
-// listNodes returns a text such as "node 1" or "nodes 1, 3".
-func listNodes(ids []core.NodeID) string {
-	list := make([]string, len(ids))
-	for i, id := range ids {
-		list[i] = fmt.Sprint(uint64(id))
-	}
-	if len(list) == 1 {
-		return "node " + list[0]
-	}
-	return "nodes " + strings.Join(list, ", ")
-}
-
-func decodeCommands(data []byte) (*Commands, error) {
-	c := new(Commands)
+func decodeCommands(data []byte) (*core.CommandList, error) {
+	c := new(core.CommandList)
 	if err := strictjson.Decode(data, c, MaxCommandsBytes); err != nil {
 		return nil, fmt.Errorf("list of commands: %w", err)
 	}
@@ -77,10 +32,10 @@ func decodeCommands(data []byte) (*Commands, error) {
 
 // Commands returns the enabled commands, or nil if the log has not listed any. It may be called
 // from any goroutine, and the result must not be changed.
-func (m *Machine) Commands() *Commands { return m.commands.Load() }
+func (m *Machine) Commands() *core.CommandList { return m.commands.Load() }
 
 // setCommands replaces the commands by c, which may be nil.
-func (m *Machine) setCommands(c *Commands) {
+func (m *Machine) setCommands(c *core.CommandList) {
 	m.commands.Store(c)
 	m.commandsDigest = 0
 	if c != nil {
@@ -107,7 +62,7 @@ func (m *Machine) applyCommands(content []byte) core.Result {
 
 // applyEnabled passes the staged calls of enabled commands to the inner machine, and refuses the
 // others. Errors: core.ErrLacksCommand, and those of the machine.
-func (m *Machine) applyEnabled(c *Commands) (results []core.Result, err error) {
+func (m *Machine) applyEnabled(c *core.CommandList) (results []core.Result, err error) {
 	lister := m.contract.CommandLister
 	if lister == nil {
 		return nil, fmt.Errorf("%w: the cluster checks the commands of %s, but the machine of this "+
@@ -122,7 +77,7 @@ func (m *Machine) applyEnabled(c *Commands) (results []core.Result, err error) {
 			if results, err = m.applyRange(results, lo, i); err != nil {
 				return results, err
 			}
-			results, lo = append(results, c.refusal(name)), i+1
+			results, lo = append(results, core.Result{Failure: c.Refusal(name)}), i+1
 		case !m.runnable[name]:
 			return nil, fmt.Errorf("%w: entry %d calls the command %.64q of %s, which this binary "+
 				"lacks; run a binary that has it", core.ErrLacksCommand, m.staged[i].Index, name, c.Machine)
@@ -164,7 +119,7 @@ func (s *snapshot) appendCommands(dst []byte) []byte {
 }
 
 // commands reads the commands of a snapshot, and whether a bound follows them.
-func (d *decoder) commands() *Commands {
+func (d *decoder) commands() *core.CommandList {
 	if !d.hasCommands {
 		return nil
 	}

@@ -27,7 +27,9 @@ func (m *listed) CommandName(call []byte) string {
 }
 
 func (w *writer) enable(n uint64, enabled string, waiting map[string][]core.NodeID) core.Entry {
-	return w.byNode(access.OfCommands, Commands{n, "bank", strings.Fields(enabled), waiting, nil})
+	return w.byNode(access.OfCommands, core.CommandList{
+		Number: n, Machine: "bank", Enabled: strings.Fields(enabled), Waiting: waiting,
+	})
 }
 
 // upgradeLog returns entries with their results. The command b runs only in the last four.
@@ -116,7 +118,7 @@ func TestSnapshotWithCommandsKeepsItsFormat(t *testing.T) {
 	}
 	m.stand(&Bound{Bytes: 7, Refusal: core.Failure{Code: "full"}}, 1)
 	restored(t, m, new(listed))
-	refusal := m.Commands().refusal("b").Failure.Message
+	refusal := m.Commands().Refusal("b").Message
 	want = `the command "b" of bank is not enabled yet; run node 2 with a binary that has it`
 	if refusal != want {
 		t.Errorf("got %q, want %q", refusal, want)

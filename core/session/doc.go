@@ -24,7 +24,7 @@
 // Machine also keeps the state of core/access. While access control is on, an access.Stamp precedes
 // the header or the command, and sessions and keys belong to its user; see access.Policy.MayOwn.
 //
-// Machine keeps the enabled commands of a core.CommandLister too; see Commands.
+// Machine keeps the enabled commands of a core.CommandLister too; see commands.go.
 //
 // A Bound may precede all of these. It limits what the entry may add to the machine. A standing
 // one also limits the later entries of its term; see standing.go.

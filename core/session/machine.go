@@ -48,7 +48,7 @@ type Machine struct {
 
 	directory atomic.Pointer[directory.Directory]
 
-	commands       atomic.Pointer[Commands] // nil: the inner machine gets every call
+	commands       atomic.Pointer[core.CommandList] // nil: the inner machine gets every call
 	commandsDigest uint64
 	runnable       map[string]bool // the commands of inner, if it lists them
 

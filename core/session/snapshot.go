@@ -62,7 +62,7 @@ const flushBytes = 64 << 10
 //	     failed and what follows, as above
 //	   access    from TLOCKSE3 on: access.State.Parts, each a uvarint length and the bytes
 //	   directory only in TLOCKSE4, TLOCKSE6 and TLOCKSE8: directory.Directory.Parts, likewise
-//	   commands  from TLOCKSE7 on: uvarint length, and Commands in JSON
+//	   commands  from TLOCKSE7 on: uvarint length, and a core.CommandList in JSON
 //	   bounds    from TLOCKSE7 on: uvarint, 0 or 1
 //	   bound     in TLOCKSE5 and TLOCKSE6, and if bounds is 1
 //	     term     uvarint
@@ -85,7 +85,7 @@ type snapshot struct {
 	access   *access.State
 	machines *directory.Directory
 	standing standing
-	commands *Commands
+	commands *core.CommandList
 	core.Snapshot
 }
 

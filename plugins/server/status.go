@@ -29,7 +29,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 		s.Groups[i].Retained = p.retainedStatus(r.ID())
 	}
 	if r == p.replicas.Default() {
-		s.Script = p.scriptStatus()
+		s.Script, s.Commands = p.scriptStatus(), p.node.Commands()()
 	}
 	s.Zone, s.Issuers = c.Zone, p.issuers.Status()
 	s.ClusterName, s.Transport = c.Cluster, strings.Join(c.transportNames(), ",")

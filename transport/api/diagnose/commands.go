@@ -44,17 +44,19 @@ func longCommands(v *View) (list []Finding) {
 		}
 	}
 	for _, o := range all {
-		list = append(list, o.finding())
+		list = append(list, o.finding(v))
 	}
 	return list
 }
 
-func (o *culprit) finding() Finding {
+func (o *culprit) finding(v *View) Finding {
 	f := finding(Warning, causeLongCommand, o.replicas, "%s has blocked all others", o.subject)
 	if slices.ContainsFunc(o.newest, func(c core.LongCommand) bool { return c.Running }) {
 		f = finding(Error, causeLongCommand, o.replicas, "%s is slow and blocks all others", o.subject)
 		if !o.newest[0].Query {
 			f.advise(do(actWait, "wait until it ends; a node that is restarted runs it again"))
+		} else {
+			v.adviseToLeaveQuery(&f, o.replicas)
 		}
 	}
 	for i, c := range o.newest {
@@ -92,6 +94,17 @@ func (o *culprit) finding() Finding {
 			"time"))
 	}
 	return f
+}
+
+// adviseToLeaveQuery advises another leader, if a query blocks this one.
+func (v *View) adviseToLeaveQuery(f *Finding, blocked []*Replica) {
+	at := slices.IndexFunc(v.answeringMembers(), func(r *Replica) bool {
+		return r.isVoter() && !slices.Contains(blocked, r)
+	})
+	if at >= 0 && slices.Contains(blocked, v.Leader) {
+		f.advise(run("raft-client cluster transfer %d", v.answeringMembers()[at].ID).
+			saying("let a node lead that the query does not block"))
+	}
 }
 
 func hasLargeState(r *Replica) bool { return r.Group != nil && r.Group.Size >= minLargeState }

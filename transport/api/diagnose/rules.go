@@ -17,7 +17,7 @@ var nodeRules = []rule{
 	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
 	each((*View).answered, damagedFiles), each((*View).answered, repairedFiles),
 	each((*View).answered, droppedWrite),
-	longCommands, replayDiffers, replaying, digestChanged,
+	longCommands, commandsNotEnabled, replayDiffers, replaying, digestChanged,
 	each((*View).answered, quarantined), diverged, each((*View).all, outdated),
 	each((*View).answered, stalled),
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,

@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // binding is a call with named arguments, as it is for one description of the script. The machine
@@ -73,6 +75,12 @@ func (x *exchange) bindBy(d core.Description, c byname.Call, isQuery bool) (b bi
 			c.Arguments[i].IsText = false
 		}
 	}
+	isDropped := !isKnown && !b.isNamed && len(c.Arguments) > 0
+	if isDropped && !isQuery && d.Name != "" {
+		if err := x.refuseUnknown(c.Function); err != nil {
+			return b, err
+		}
+	}
 	if d.Name != "" && !isKnown {
 		c.Arguments = nil // so that the machine says that there is no such function
 	}
@@ -80,6 +88,21 @@ func (x *exchange) bindBy(d core.Description, c byname.Call, isQuery bool) (b bi
 		return b, api.Malformed("%v", err)
 	}
 	return b, nil
+}
+
+// refuseUnknown returns the answer to a call whose arguments cannot be bound, because the binary
+// that has described a machine in Go lacks the command. Other nodes may have the command, and would
+// run it without its arguments. The result is nil if the cluster does not list its commands.
+func (x *exchange) refuseUnknown(name string) error {
+	switch list := x.machine.Service.Status().Commands; {
+	case list == nil:
+		return nil
+	case list.MayHaveRun(name): // a refusal might contradict an earlier attempt
+		return fmt.Errorf("%w: the binary of this node lacks the command %.64q; ask another node",
+			client.ErrUnavailable, name)
+	default:
+		return list.Refusal(name)
+	}
 }
 
 // machineBinds reports whether every machine that may get a call knows package byname. A node

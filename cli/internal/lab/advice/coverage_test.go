@@ -30,6 +30,7 @@ var notAdvised = map[string]string{
 	"it needs a fleet; a test of package whole cures it":            "script_versions_differ",
 	"it needs old hosts; a test of package whole cures it":          "backup_url_shared",
 	"no seed deletes backups; a test of package whole cures it":     "backup_lost",
+	"it needs two versions of a machine in Go":                      "command_not_enabled",
 	"it needs a machine in Go with a digest of its own":             "digest_changed",
 	"it needs a program that lacks a library":                       "not_serving",
 	"a replay takes little virtual time":                            "replaying",

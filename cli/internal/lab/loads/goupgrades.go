@@ -67,7 +67,7 @@ func (l *goUpgradeLoad) upgrade(w *whole.World) bool {
 		return false
 	}
 	next := l.released + 1
-	w.Expect("not_serving") // a node that was taken back warns
+	w.Expect("command_not_enabled", "not_serving") // a node that was taken back warns
 	w.Unsettle("upgrade a machine in Go")
 	l.ledger.newest.Store(int64(next))
 	order := w.Shuffled()
@@ -126,7 +126,7 @@ func (l *goUpgradeLoad) awaitCall(version int) {
 }
 
 // takeBack runs a node without a command that has run, and then with it again. The node stops
-// unless a snapshot covers the calls and it leads, which disables the command.
+// unless a snapshot covers the calls, in which case the leader may suspend the command.
 func (l *goUpgradeLoad) takeBack(id core.NodeID, version int) {
 	faults.End(l.World, "take a program back", rules.Killed, id)
 	l.versions[id] = version - 1

@@ -6,8 +6,8 @@ var goCommands = []Mutant{
 		Name:  "go commands: a command is enabled while a voter lacks it",
 		File:  "plugins/server/internal/commands/decide.go",
 		Parts: "go-upgrades",
-		Old:   "case len(missing) == 0, isUndisputed,",
-		New:   "case !t.leaderLacks, isUndisputed,",
+		Old:   "case len(missing) == 0, goesOn:",
+		New:   "case t.isReported, goesOn:",
 	}, {
 		Name: "go commands: a node skips a command that it lacks", File: "core/session/commands.go",
 		Test: "TestOlderVersionAgreesUntilItLacksACommand", Package: "core/session",

@@ -1,5 +1,5 @@
 // Package commands enables the commands of a core.CommandLister. The leader asks the members for
-// the commands of their binaries, and writes its decision to the log as a session.Commands.
+// the commands of their binaries, and writes its decision to the log as a core.CommandList.
 //
 // Replicas agree because package session judges each call by that list, and stops at an enabled
 // command that the binary lacks. This package keeps nodes from stopping. It never refuses a call,
@@ -32,7 +32,7 @@ const (
 	// period is the time between two rounds of questions.
 	period = 100 * time.Millisecond
 
-	// maxReportBytes leaves room in a session.Commands for the nodes that each command waits for.
+	// maxReportBytes leaves room in a core.CommandList for the nodes that each command waits for.
 	maxReportBytes = session.MaxCommandsBytes / 8
 )
 
@@ -47,7 +47,7 @@ type Config struct {
 
 	Service core.Service             // the node
 	Group   func() core.GroupStatus  // of core.DefaultGroup
-	Applied func() *session.Commands // as of the newest applied entry
+	Applied func() *core.CommandList // as of the newest applied entry
 
 	// Ask returns the result of Enabler.Report at a member, which may be this node.
 	Ask func(context.Context, core.NodeID) ([]byte, error)
@@ -139,7 +139,7 @@ func (e *Enabler) update(ctx context.Context, members []core.MemberStatus) bool 
 	case before == nil && p.hasUnlisted(): // that member would stop at the next call
 		return true
 	case before == nil:
-		return e.propose(ctx, p.decide(session.Commands{Machine: e.config.Machine}))
+		return e.propose(ctx, p.decide(core.CommandList{Machine: e.config.Machine}))
 	}
 	next := p.decide(*before)
 	return isSame(*before, next) || e.propose(ctx, next)
@@ -175,7 +175,7 @@ func (e *Enabler) reportOf(ctx context.Context, id core.NodeID) *report {
 }
 
 // propose reports whether a list was applied. Otherwise the next round decides again.
-func (e *Enabler) propose(ctx context.Context, c session.Commands) bool {
+func (e *Enabler) propose(ctx context.Context, c core.CommandList) bool {
 	ctx, cancel := context.WithTimeout(ctx, e.config.Timeout)
 	defer cancel()
 	stamp := access.Stamp{Content: access.OfCommands, User: access.NodeUser}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
-	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // pollOf returns a poll in which node 1 leads. Each member is a word: the letters of its commands,
@@ -26,18 +25,18 @@ func pollOf(text string) (p poll) {
 }
 
 func TestDecisions(t *testing.T) {
-	waiting := session.Commands{
+	waiting := core.CommandList{
 		Number: 1, Enabled: []string{"a"}, Waiting: map[string][]core.NodeID{"b": {3}},
 	}
-	enabled := session.Commands{Number: 1, Enabled: []string{"a", "b"}}
+	enabled := core.CommandList{Number: 1, Enabled: []string{"a", "b"}}
 	suspended := pollOf("ab - a").decide(enabled)
 	for name, c := range map[string]struct {
-		before     session.Commands
+		before     core.CommandList
 		poll, want string
 	}{
-		"founding":                        {session.Commands{}, "ab ab ab", "[a b] map[]"},
-		"founding without a voter":        {session.Commands{}, "ab ab -", "[a b] map[]"},
-		"founding with two versions":      {session.Commands{}, "ab a -", "[a] map[b:[2]]"},
+		"founding":                        {core.CommandList{}, "ab ab ab", "[a b] map[]"},
+		"founding without a voter":        {core.CommandList{}, "ab ab -", "[a b] map[]"},
+		"founding with two versions":      {core.CommandList{}, "ab a -", "[a] map[b:[2]]"},
 		"first node upgraded":             {waiting, "a ab a", "[a] map[b:[1 3]]"},
 		"last node down":                  {waiting, "ab ab -", "[a] map[b:[3]]"},
 		"only upgraded node down":         {waiting, "a - a", "[a] map[b:[1 2 3]]"},
@@ -45,7 +44,8 @@ func TestDecisions(t *testing.T) {
 		"running learner not upgraded":    {waiting, "ab ab ab ~a", "[a] map[b:[4]]"},
 		"learner down":                    {waiting, "ab ab ab ~-", "[a b] map[]"},
 		"voters down":                     {enabled, "ab - -", "[a b] map[]"},
-		"follower taken back":             {enabled, "ab ab a", "[a b] map[]"},
+		"follower taken back":             {enabled, "ab ab a", "[a] map[b:[3]]"},
+		"voter stopped at a call":         {suspended, "ab ab -", "[a b] map[]"},
 		"learner taken back":              {enabled, "ab ab - ~a", "[a b] map[]"},
 		"leader taken back":               {enabled, "a ab ab", "[a] map[b:[1]]"},
 		"needed voter taken back":         {enabled, "ab - a", "[a] map[b:[2 3]]"},
@@ -79,15 +79,15 @@ func (l letters) Commands() []string           { return l }
 func (letters) CommandName(call []byte) string { return string(call) }
 
 func TestLeaderDelaysCallsThatMightStopIt(t *testing.T) {
-	var applied *session.Commands
-	e, err := New(Config{Lister: letters{"a"}, Applied: func() *session.Commands { return applied }})
+	var applied *core.CommandList
+	e, err := New(Config{Lister: letters{"a"}, Applied: func() *core.CommandList { return applied }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	e.settled.Store(1)
-	list := &session.Commands{Number: 1, Enabled: []string{"a", "b"}}
+	list := &core.CommandList{Number: 1, Enabled: []string{"a", "b"}}
 	for name, c := range map[string]struct {
-		applied *session.Commands
+		applied *core.CommandList
 		level   core.FeatureLevel
 		term    core.Term
 		want    string
@@ -130,9 +130,9 @@ func (p *passed) Replied(token uint64, r core.Reply) {
 }
 
 func TestGateDelaysOnlyOwnCommandsThatTheListLacks(t *testing.T) {
-	list := &session.Commands{Enabled: []string{"a"}, Waiting: map[string][]core.NodeID{"b": {2}}}
+	list := &core.CommandList{Enabled: []string{"a"}, Waiting: map[string][]core.NodeID{"b": {2}}}
 	own := letters{"a", "b", "c"}
-	e, err := New(Config{Lister: own, Applied: func() *session.Commands { return list }})
+	e, err := New(Config{Lister: own, Applied: func() *core.CommandList { return list }})
 	if err != nil {
 		t.Fatal(err)
 	}

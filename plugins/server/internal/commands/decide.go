@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/session"
 )
 
 // report is what a member says of its binary. Nodes send it to each other in JSON.
@@ -27,9 +26,10 @@ type poll []member
 
 // tally is what a poll says of one command.
 type tally struct {
-	voters, votersWith, votersWithout int
+	voters, votersWith int
 
-	isReported, leaderLacks bool
+	isReported bool // some member has it
+	isDisputed bool // the leader or a voter has answered without it
 
 	lacking []core.NodeID // members that have answered without the command
 	silent  []core.NodeID // voters that have not answered
@@ -44,26 +44,20 @@ func (p poll) tally(name string) (t tally) {
 		lacks := m.report != nil && !has
 		t.isReported = t.isReported || has
 		if lacks {
-			t.lacking, t.leaderLacks = append(t.lacking, m.id), t.leaderLacks || m.isLeader
+			t.lacking, t.isDisputed = append(t.lacking, m.id), t.isDisputed || m.isLeader || m.isVoter
 		}
 		if !m.isVoter {
 			continue
 		}
-		switch t.voters++; {
-		case has:
+		t.voters++
+		if has {
 			t.votersWith++
-		case lacks:
-			t.votersWithout++
-		default:
+		} else if !lacks {
 			t.silent = append(t.silent, m.id)
 		}
 	}
 	return t
 }
-
-// canRun reports whether the cluster goes on after a call of a command. The call stops each node
-// that lacks the command, so the leader and a majority of the voters must have it.
-func (t tally) canRun() bool { return t.votersWith > t.voters/2 && !t.leaderLacks }
 
 // hasMajority reports whether a majority of the voters has answered.
 func (p poll) hasMajority() bool {
@@ -80,10 +74,10 @@ func (p poll) hasUnlisted() bool {
 // none yet. The rules are:
 //
 //  1. A command is enabled once no member lacks it, and no voter is silent.
-//  2. It is suspended if the leader or a voter lacks it, and the cluster cannot run it.
-//  3. It is enabled again once the cluster can run it.
+//  2. It is suspended while the leader or a voter lacks it, because a call would stop that node.
+//  3. It is enabled again once neither does, and a majority of the voters has it.
 //  4. It is forgotten once no member has it, and no voter is silent.
-func (p poll) decide(before session.Commands) session.Commands {
+func (p poll) decide(before core.CommandList) core.CommandList {
 	names := slices.AppendSeq(slices.Clone(before.Enabled), maps.Keys(before.Waiting))
 	for _, m := range p {
 		if m.report != nil {
@@ -91,7 +85,7 @@ func (p poll) decide(before session.Commands) session.Commands {
 		}
 	}
 	slices.Sort(names)
-	next := session.Commands{
+	next := core.CommandList{
 		Number: before.Number + 1, Machine: before.Machine, Waiting: map[string][]core.NodeID{},
 	}
 	for _, name := range slices.Compact(names) {
@@ -100,10 +94,11 @@ func (p poll) decide(before session.Commands) session.Commands {
 			t.silent = nil // a voter that is down must not keep a new cluster from serving
 		}
 		missing := slices.Sorted(slices.Values(slices.Concat(t.lacking, t.silent)))
-		wasEnabled := before.IsEnabled(name) || slices.Contains(before.Suspended, name)
-		isUndisputed := before.IsEnabled(name) && t.votersWithout == 0 && !t.leaderLacks
+		wasEnabled := before.MayHaveRun(name)
+		isResumed := wasEnabled && t.votersWith > t.voters/2
+		goesOn := !t.isDisputed && (before.IsEnabled(name) || isResumed)
 		switch {
-		case len(missing) == 0, isUndisputed, wasEnabled && t.canRun():
+		case len(missing) == 0, goesOn:
 			next.Enabled = append(next.Enabled, name)
 		case t.isReported, len(t.silent) > 0:
 			next.Waiting[name] = missing
@@ -116,6 +111,6 @@ func (p poll) decide(before session.Commands) session.Commands {
 }
 
 // isSame reports whether a and b give every call the same result.
-func isSame(a, b session.Commands) bool {
+func isSame(a, b core.CommandList) bool {
 	return slices.Equal(a.Enabled, b.Enabled) && maps.EqualFunc(a.Waiting, b.Waiting, slices.Equal)
 }
