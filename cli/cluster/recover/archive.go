@@ -2,11 +2,11 @@ package recover
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/backupurl"
-	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -17,8 +17,7 @@ import (
 type archived struct {
 	Archive []diagnose.ArchiveReach `json:"archive,omitempty"`
 
-	silent []core.NodeID // the lost members that do not answer
-	isNone bool          // the nodes have no scheduled backups
+	isNone bool // the nodes have no scheduled backups
 }
 
 // compareOffline reads the archive for the plan of stopped nodes.
@@ -27,35 +26,23 @@ func compareOffline(ctx context.Context, all []diagnose.ArchiveReach) archived {
 	return archived{Archive: all}
 }
 
-// compareOnline reads the archive for the plans of named machines, which are given by name.
-func (s sight) compareOnline(
-	ctx context.Context, o connect.Options, plans map[string]directory.Recovery,
-) (a archived, _ error) {
-	nodes, err := o.OfCluster().AskAll(ctx)
-	if err != nil {
-		return a, err
-	}
-	url := diagnose.BackupURL(slices.DeleteFunc(nodes, func(n diagnose.Node) bool {
-		return !s.isSurveyed[n.ID]
-	}))
-	for _, g := range s.census.Directory.Groups {
-		p, ok := plans[g.Name]
-		if !ok || g.State != directory.Ready {
-			continue
+// compareOnline reads the archive for the plans of named machines, which are given by name. If the
+// survey or askNodes has failed, the archive may reach further.
+func (s sight) compareOnline(ctx context.Context, plans map[string]directory.Recovery) archived {
+	var all []diagnose.ArchiveReach
+	at := diagnose.LocationOf(s.surveyed, s.census)
+	for _, name := range slices.Sorted(maps.Keys(plans)) {
+		p := plans[name]
+		r := diagnose.ReachOf(name, 0, p.Source, &core.GroupStatus{LastIndex: p.Last})
+		if g := s.ready(name); g != nil {
+			r = diagnose.ReachOf(name, g.History.ID, p.Source, s.statusOf(g.ID, p))
+			r.Location = at
 		}
-		r := diagnose.ReachOf(g.Name, g.History.ID, p.Source, s.statusOf(g.ID, p))
-		r.URL = url
-		a.Archive = append(a.Archive, r)
-		for _, id := range p.Lost {
-			if isSurveyed, isMember := s.isSurveyed[id]; isMember && !isSurveyed {
-				a.silent = append(without(a.silent, []core.NodeID{id}), id)
-			}
-		}
+		all = append(all, r)
 	}
-	slices.Sort(a.silent)
-	new(backupurl.Ends).Compare(ctx, a.Archive)
-	a.isNone = url == ""
-	return a, nil
+	a := compareOffline(ctx, all)
+	a.isNone = len(s.surveyed) > 0 && at.URL == ""
+	return a
 }
 
 // statusOf returns the status of the source of a plan. If the survey has seen another log, it has
@@ -79,7 +66,7 @@ func (a archived) write(b *strings.Builder) {
 	if a.isNone {
 		return
 	}
-	for _, line := range diagnose.Lines(diagnose.RestoreFirst(a.Archive, a.silent)) {
+	for _, line := range diagnose.RestoreFirst(a.Archive) {
 		quote.Fprintf(b, "first   %s\n", line)
 	}
 }

@@ -58,9 +58,10 @@ func machineAction(c *cli.Context, o connect.Options) error {
 		}
 		seen, err := look(c.Context, cluster)
 		if err == nil {
-			a, err = seen.compareOnline(c.Context, o, map[string]directory.Recovery{asked.Name: r})
+			_ = seen.askNodes(c.Context, o.OfCluster()) // the plan then says that no URL is known
 		}
-		return err
+		a = seen.compareOnline(c.Context, map[string]directory.Recovery{asked.Name: r})
+		return c.Context.Err()
 	})
 	result := newMachineOutcome(asked.Name, r, !asked.Plan)
 	result.archived = a

@@ -69,9 +69,7 @@ func (b *batch) run(ctx context.Context) (*batchOutcome, error) {
 		for _, m := range planned {
 			plans[m.Name] = b.plans[m].Recovery
 		}
-		if summary.archived, err = b.seen.compareOnline(ctx, b.Options, plans); err != nil {
-			return nil, err
-		}
+		summary.archived = b.seen.compareOnline(ctx, plans)
 	}
 	if !b.asked.Plan {
 		for _, m := range planned {

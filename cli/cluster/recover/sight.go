@@ -7,20 +7,22 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // sight is what one survey shows of all machines. It spares a request for each healthy one.
 type sight struct {
-	census     *directory.Census
+	census     *directory.Census              // nil: the survey has failed
 	holders    map[core.GroupID][]core.NodeID // the nodes whose replicas are open, and have entries
 	isLed      map[core.GroupID]bool
 	isSurveyed map[core.NodeID]bool
 	room       int // the number of nodes that can take a replica
 
 	// Set by askNodes.
-	cutOff []core.NodeID // the nodes that answer this client, but not the survey
-	level  core.FeatureLevel
+	surveyed []diagnose.Node // the nodes that answer both this client and the survey
+	cutOff   []core.NodeID   // the nodes that answer this client, but not the survey
+	level    core.FeatureLevel
 }
 
 // look surveys the cluster.
@@ -56,12 +58,20 @@ func (s *sight) askNodes(ctx context.Context, o connect.Options) error {
 		switch {
 		case n.Status != nil && s.isSurveyed[n.ID]:
 			g, _ := n.Status.Group(core.DefaultGroup)
-			s.level = max(s.level, g.FeatureLevel)
+			s.level, s.surveyed = max(s.level, g.FeatureLevel), append(s.surveyed, n)
 		case n.Status != nil, n.HasRefused():
 			s.cutOff = append(s.cutOff, n.ID)
 		}
 	}
 	return err
+}
+
+// ready returns the group of a machine that is ready, or nil.
+func (s sight) ready(name string) *directory.Group {
+	if s.census == nil {
+		return nil
+	}
+	return s.census.Directory.Find(name, directory.Ready)
 }
 
 func (s sight) hasLeader(g *directory.Group) bool { return s.isLed[g.ID] }

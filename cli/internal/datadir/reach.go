@@ -2,47 +2,43 @@ package datadir
 
 import (
 	"cmp"
-	"errors"
+	"encoding/json"
 	"maps"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
-// backupURL returns the URL of the scheduled backups that a data directory records, or "". A plan
-// then says that it knows none.
-func backupURL(dir string) string {
-	b, _ := nodedir.ReadBackups(vfs.OS(), dir)
-	return b.URL
-}
-
-// reaches returns the comparisons with the archive, which is not read yet. The named machines are
-// among them if all survivors are on this host; others may have newer replicas.
+// reaches returns the comparisons with the archive, which is not read yet. The last entries of
+// named machines are known only if all survivors are on this host; others may have newer replicas.
 func (v *recovery) reaches() []diagnose.ArchiveReach {
 	own := diagnose.ArchiveReach{Machine: core.DefaultMachine, Node: v.Start, Last: v.best.Last.Index}
-	var url string
+	var dirs []string
 	named, ends := map[string]diagnose.ArchiveReach{}, map[string]core.Position{}
 	for _, s := range v.Recovery.Survivors {
 		if s.Dir == "" {
 			continue
 		}
-		url = cmp.Or(url, backupURL(s.Dir))
-		own.History = cmp.Or(own.History, s.owner.History.ID)
+		dirs, own.History = append(dirs, s.Dir), cmp.Or(own.History, s.owner.History.ID)
 		if s.Node == v.Start {
 			own.Time, _ = nodedir.LastTime(s.data.Store, core.DefaultGroup, s.state) // zero: unknown
 		}
 		replicas, _ := readReplicas(s.Dir) // gather has read them
 		for _, r := range replicas {
 			state, err := s.data.Store.State(r.Group)
-			last, timeErr := nodedir.LastTime(s.data.Store, r.Group, state)
-			if len(v.Held) == 0 && errors.Join(err, timeErr) == nil && ends[r.Name].Before(state.Last) {
-				ends[r.Name], named[r.Name] = state.Last, diagnose.ArchiveReach{
-					Machine: r.Name, History: r.History.ID, Node: s.Node, Last: state.Last.Index, Time: last,
-				}
+			if err != nil || !ends[r.Name].Before(state.Last) {
+				continue
 			}
+			c := diagnose.ArchiveReach{Machine: r.Name, History: r.History.ID, Node: s.Node}
+			if len(v.Held) == 0 {
+				c.Last = state.Last.Index
+				c.Time, _ = nodedir.LastTime(s.data.Store, r.Group, state)
+			}
+			ends[r.Name], named[r.Name] = state.Last, c
 		}
 	}
 	own.History = cmp.Or(own.History, core.HistoryID(core.ClusterIDOf(v.cluster())))
@@ -50,7 +46,7 @@ func (v *recovery) reaches() []diagnose.ArchiveReach {
 	for _, name := range slices.Sorted(maps.Keys(named)) {
 		all = append(all, named[name])
 	}
-	return atURL(all, url)
+	return locate(all, dirs)
 }
 
 // reaches returns the comparisons with the archive, which is not read yet. A copy has none, because
@@ -59,9 +55,9 @@ func (p *allPlan) reaches(dirs []*localDir) (all []diagnose.ArchiveReach) {
 	if p.Copy != "" {
 		return nil
 	}
-	var url string
+	var paths []string
 	for _, d := range dirs {
-		url = cmp.Or(url, backupURL(d.path))
+		paths = append(paths, d.path)
 	}
 	for _, g := range p.groups {
 		all = append(all, diagnose.ArchiveReach{
@@ -69,13 +65,22 @@ func (p *allPlan) reaches(dirs []*localDir) (all []diagnose.ArchiveReach) {
 			History: cmp.Or(g.history.After, core.HistoryID(core.ClusterIDOf(p.Nodes[0].Cluster))),
 		})
 	}
-	return atURL(all, url)
+	return locate(all, paths)
 }
 
-// atURL sets the URL of some comparisons.
-func atURL(all []diagnose.ArchiveReach, url string) []diagnose.ArchiveReach {
+// locate gives some comparisons the location that data directories record.
+func locate(all []diagnose.ArchiveReach, dirs []string) []diagnose.ArchiveReach {
+	var at diagnose.Location
+	for _, dir := range dirs {
+		var notes []archive.Note
+		if b, err := nodedir.ReadBackups(vfs.OS(), dir); err == nil { // else a plan says "no URL"
+			err = json.Unmarshal(b.Notes, &notes)
+			hasLost := slices.ContainsFunc(notes, func(n archive.Note) bool { return len(n.Lost) > 0 })
+			at.URL, at.HasLost = cmp.Or(at.URL, b.URL), at.HasLost || hasLost || err != nil
+		}
+	}
 	for i := range all {
-		all[i].URL, all[i].Reach = url, diagnose.ReachUnknown
+		all[i].Location, all[i].Reach = at, diagnose.ReachUnknown
 	}
 	return all
 }

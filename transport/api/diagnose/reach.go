@@ -20,12 +20,18 @@ type ArchiveReach struct {
 	Last    core.Index     `json:"last,omitzero"`         // its last entry; zero: unknown
 	Time    int64          `json:"last_time_ns,omitzero"` // of that entry; zero: unknown
 
-	URL          string     `json:"url,omitzero"`              // of the cluster; empty: unknown
+	Location
 	Archived     core.Index `json:"archived,omitzero"`         // the last entry there; zero: unknown
 	ArchivedTime int64      `json:"archived_time_ns,omitzero"` // of that entry
 	Error        string     `json:"error,omitzero"`            // why Archived is unknown
 
 	Reach string `json:"reach"` // ReachFurther, ReachUnknown or ReachNoFurther
+}
+
+// Location is where the scheduled backups of a cluster go.
+type Location struct {
+	URL     string `json:"url,omitzero"`         // empty: unknown
+	HasLost bool   `json:"backup_lost,omitzero"` // a node misses a backup, so the volume may be away
 }
 
 // The values of ArchiveReach.Reach.
@@ -57,7 +63,7 @@ func (r *ArchiveReach) Compare(last core.Index, at int64) {
 	switch {
 	case isLonger || isLater:
 		r.Reach = ReachFurther
-	case r.Time != 0:
+	case r.Time != 0 && !r.HasLost:
 		r.Reach = ReachNoFurther
 	}
 }
@@ -66,18 +72,21 @@ func (r *ArchiveReach) Compare(last core.Index, at int64) {
 func (r ArchiveReach) String() string {
 	text := quote.Sprintf("%s: the last entry of node %d is from %s; ", r.Machine, r.Node,
 		entryTime(r.Time))
-	switch {
-	case r.Reach == ReachFurther:
-		return text + quote.Sprintf("the archive reaches further, to %s", entryTime(r.ArchivedTime))
-	case r.Reach == ReachNoFurther:
-		return text + quote.Sprintf("the archive reaches no further, to %s", entryTime(r.ArchivedTime))
-	case r.Archived != 0:
-		return text + quote.Sprintf("the archive may reach further, to %s", entryTime(r.ArchivedTime))
-	case r.URL == "":
+	if r.URL == "" {
 		return text + "no --backup URL is known, but any backup may reach further"
 	}
-	return text + quote.Sprintf("the archive may reach further: %s",
-		cmp.Or(r.Error, "it was not read"))
+	text, end := text+quote.Sprintf("at %s, the archive ", r.URL), entryTime(r.ArchivedTime)
+	switch {
+	case r.Reach == ReachFurther:
+		return text + "reaches further, to " + end
+	case r.Reach == ReachNoFurther:
+		return text + "reaches no further, to " + end
+	case r.Archived == 0:
+		return text + quote.Sprintf("may reach further: %s", cmp.Or(r.Error, "it was not read"))
+	case r.HasLost:
+		return text + "may reach further than " + end + ": a backup is lost, as if a volume were away"
+	}
+	return text + "may reach further, to " + end
 }
 
 func entryTime(ns int64) string {
@@ -113,71 +122,68 @@ func machinesIn(all []ArchiveReach) (names []string) {
 	return names
 }
 
-// RestoreFirst returns the steps that come before a recovery with these comparisons: the restore
-// if the archive reaches further, a test of the archive if it may, and otherwise none. With the
-// default machine among them, that is the restore of the cluster. A named machine cannot be dropped
-// before the nodes in silent are removed.
-func RestoreFirst(all []ArchiveReach, silent []core.NodeID) (steps []Step) {
-	further, unknown := withReach(all, ReachFurther), withReach(all, ReachUnknown)
+// RestoreFirst returns the lines that a plan prints before a recovery with these comparisons.
+func RestoreFirst(all []ArchiveReach) []string {
+	return Remedy{If: when(ifChosen, nil, "no newer copy of the data is left"),
+		Steps: stepsBefore(all)}.lines()
+}
+
+// stepsBefore returns the steps that come before a recovery, or nil if the archive reaches no
+// further. The cluster is restored only for the sake of the default machine.
+func stepsBefore(all []ArchiveReach) []Step {
+	lagging := machinesIn(withReach(all, ReachFurther))
 	switch {
-	case len(further) == 0 && len(unknown) == 0:
+	case len(withReach(all, ReachNoFurther)) == len(all):
 		return nil
-	case len(further) == 0:
-		test := look("tidelock restore URL --plan")
-		if unknown[0].URL != "" {
-			test = look("tidelock restore %s --plan", unknown[0].URL)
-		}
-		return []Step{test.saying("before a recovery, test the backups, on a host that can read them; " +
-			"if they have later writes, restore them instead")}
-	case isMixed(all):
-		return []Step{look("tidelock restore %s --plan", further[0].URL).saying("recover only the "+
-			"cluster, whose survivors have writes that the archive lacks, and then restore %s as cluster "+
-			"why says; this tests the archive", machineNames(machinesIn(further)))}
-	case slices.Contains(machinesIn(all), core.DefaultMachine):
-		return []Step{run("tidelock restore %s", further[0].URL).as(actRestore).saying("restore the " +
-			"archive in place of a recovery: set all data directories aside, and run this with the " +
-			"node's flags, on one waiting host with --discover, else on each with a new --cluster")}
+	case lagging == nil:
+		return []Step{testArchive(all[0].URL).saying("before a recovery, test the backups, on a host " +
+			"that has their volume; if they have later writes, restore them instead")}
+	case !slices.Contains(lagging, core.DefaultMachine):
+		return []Step{testArchive(all[0].URL), look("raft-client cluster why").saying("restore %s in "+
+			"place of a recovery; once the cluster has a leader, if need be by its own recovery, this "+
+			"prints the steps", machineNames(lagging))}
 	}
-	if len(silent) > 0 {
-		remove := run("raft-client cluster remove")
-		for _, id := range silent {
-			remove.Command = append(remove.Command, quote.Sprintf("%d", id))
-		}
-		remove.Command = append(remove.Command, "--force")
-		steps = append(steps, remove)
+	steps := []Step{testArchive(all[0].URL), do(actStop, "stop all nodes")}
+	if ahead := machinesIn(slices.DeleteFunc(slices.Clone(all), func(r ArchiveReach) bool {
+		isLevel := r.Reach == ReachNoFurther && r.Time <= r.ArchivedTime && r.Last <= r.Archived
+		return isLevel || r.Reach == ReachFurther
+	})); ahead != nil {
+		steps = append(steps, run("tidelock log replay DIR --on-machine NAME --to-end --save FILE").
+			as(actCopyData).saying("save from its survivor each machine that may be ahead of the archive "+
+			"(%s), and restore it from that file in the end", listed(ahead)))
 	}
-	for _, r := range further[:min(len(further), maxAdvised)] {
-		steps = append(steps, dropMachine(r.Machine),
-			run("raft-client machine restore %s %s", r.Machine, r.URL).as(actRestore))
-	}
-	steps[0].Text = "restore the archive in place of a recovery"
-	return steps
+	return append(steps, run("tidelock restore %s", all[0].URL).as(actRestore).saying("restore the "+
+		"archive in place of a recovery: set all data directories aside, and run this with the "+
+		"node's flags, on one waiting host with --discover, else on each with a new --cluster"))
 }
 
-// isMixed reports whether the restore of a cluster would give up entries of its survivors, although
-// the archive has more only of named machines, which can be restored one by one.
-func isMixed(all []ArchiveReach) bool {
-	hasDefault := slices.Contains(machinesIn(all), core.DefaultMachine)
-	needsCluster := slices.Contains(machinesIn(withReach(all, ReachFurther)), core.DefaultMachine)
-	isAhead := func(r ArchiveReach) bool { return r.Time > r.ArchivedTime }
-	return hasDefault && !needsCluster && slices.ContainsFunc(withReach(all, ReachNoFurther), isAhead)
+// testArchive returns the step that every restore in place of a recovery begins with.
+func testArchive(url string) Step {
+	s := look("tidelock restore URL --plan")
+	if url != "" {
+		s = look("tidelock restore %s --plan", url)
+	}
+	return s.saying("test the archive (if this fails, drop nothing, and recover)")
 }
 
-// Lines returns the text of some steps, as in Finding.Next.
-func Lines(steps []Step) []string { return Remedy{Steps: steps}.lines() }
-
-// BackupURL returns the URL of the scheduled backups of the first node that has any, or "".
-func BackupURL(nodes []Node) string {
+// LocationOf returns the location of the first node that has scheduled backups. census may be nil.
+func LocationOf(nodes []Node, census *directory.Census) (l Location) {
 	for _, n := range nodes {
 		if n.Status == nil || n.Status.Backup == nil {
 			continue
 		}
-		if at := n.Status.Backup.Destination; strings.HasPrefix(at, "file:") {
-			return at // the flag may be a relative path
+		b, flag := n.Status.Backup, n.Status.Flags["backup"]
+		if strings.HasPrefix(b.Destination, "file:") {
+			flag = "" // it may be a relative path
 		}
-		return cmp.Or(n.Status.Flags["backup"], n.Status.Backup.Destination)
+		l = Location{cmp.Or(l.URL, flag, b.Destination), l.HasLost || b.Lost != ""}
 	}
-	return ""
+	for _, h := range cmp.Or(census, new(directory.Census)).Nodes {
+		for _, r := range h.Replicas {
+			l.HasLost = l.HasLost || r.Backup != nil && r.Backup.Lost != ""
+		}
+	}
+	return l
 }
 
 // ReadArchiveWith sets the function that completes comparisons by ArchiveReach.Compare. Without
@@ -185,61 +191,65 @@ func BackupURL(nodes []Node) string {
 func (v *View) ReadArchiveWith(read func([]ArchiveReach)) { v.readArchive = read }
 
 // adviseToRestoreFirst compares the archive with the survivors before each remedy that continues
-// machines from their logs, and puts the steps of RestoreFirst before the remedy.
+// machines from their logs, and puts the restore before the remedy.
 func (v *View) adviseToRestoreFirst(f *Finding) {
 	var members []Node
 	for _, r := range v.answeringMembers() {
 		members = append(members, *r.Node)
 	}
-	url, remedies, isCompared := BackupURL(members), f.Remedies, map[string]bool{}
+	at, remedies, isCompared := LocationOf(members, v.census), f.Remedies, map[string]bool{}
 	f.Remedies, f.Next = []Remedy{}, []string{}
 	for _, r := range remedies {
 		all := slices.DeleteFunc(v.reachesOf(r), func(c ArchiveReach) bool {
-			isMoot := url == "" && c.Time == 0
+			isMoot := at.URL == "" && c.Time == 0
 			return isCompared[c.Machine] || isMoot
 		})
 		for i := range all {
-			all[i].URL, isCompared[all[i].Machine] = url, true
+			all[i].Location, isCompared[all[i].Machine] = at, true
 		}
-		if url != "" && v.readArchive != nil {
+		if at.URL != "" && v.readArchive != nil {
 			v.readArchive(all)
 		}
 		f.Evidence = append(f.Evidence, DescribeReaches(all)...)
-		if url != "" {
-			v.adviseOnArchive(f, r, all)
+		if at.URL != "" {
+			newAdviser(v, f).adviseOnArchive(r.If, all)
 		}
 		f.Advise(r)
 	}
 }
 
-// adviseOnArchive adds the remedy that comes before a recovery, if there is one.
-func (v *View) adviseOnArchive(f *Finding, recovery Remedy, all []ArchiveReach) {
-	loses, silent := Loss{Nodes: ids(v.Replicas)}, []core.NodeID(nil)
-	for _, r := range withReach(all, ReachFurther) {
-		if m := v.machine(r.Machine); m != nil && v.isLed() {
-			loses.Machines = append(loses.Machines, r.Machine)
-			silent = union(silent, v.holdingUpDrop(m.group)...)
-		}
-	}
-	switch steps := RestoreFirst(all, silent); {
+// adviseOnArchive adds the remedies that come before a recovery with some condition.
+func (a adviser) adviseOnArchive(c *Condition, all []ArchiveReach) {
+	v, steps, lagging := a.view, stepsBefore(all), withReach(all, ReachFurther)
+	switch {
 	case steps == nil:
-	case steps[0].Act == actLook:
-		f.advise(steps...)
-	case len(v.refusers()) > 0 || v.isBlind(): // see withholdLosses
+	case len(lagging) > 0 && (len(v.refusers()) > 0 || v.isBlind()): // see withholdLosses
+	case steps[len(steps)-1].Act == actRestore:
+		a.finding.adviseLoss(c, Loss{Nodes: ids(v.Replicas)}, steps...)
+	case len(lagging) == 0 || all[0].Machine == core.DefaultMachine || !v.isLed():
+		a.finding.advise(steps...)
 	default:
-		f.adviseLoss(recovery.If, loses, steps...)
+		for _, r := range lagging {
+			a.adviseToRestoreMachine(c, v.machine(r.Machine), r.URL)
+		}
 	}
 }
 
-// holdingUpDrop returns the members for which the drop of a group would wait in vain.
-func (v *View) holdingUpDrop(g *directory.Group) []core.NodeID {
-	silent := slices.DeleteFunc(union(g.Replicas, g.From...), func(id core.NodeID) bool {
-		return !v.isMember(id) || v.Runs(id)
+// adviseToRestoreMachine adds the remedy that replaces a machine by its archive.
+func (a adviser) adviseToRestoreMachine(c *Condition, m *machine, url string) {
+	name, holders := m.group.Name, union(m.group.Replicas, m.group.From...)
+	steps := append([]Step{testArchive(url)}, a.makeRoom()...)
+	silent := slices.DeleteFunc(slices.Clone(holders), func(id core.NodeID) bool {
+		return !a.view.isMember(id) || a.view.Runs(id)
 	})
-	if !holdUpDrop(g, silent) {
-		return nil
+	if len(silent) > 0 && holdUpDrop(m.group, silent) {
+		steps = append(steps, run("raft-client cluster remove "+
+			strings.ReplaceAll(commaList(silent), ",", " ")+" --force"))
 	}
-	return silent
+	restore := run("raft-client machine restore %s %s", name, url).as(actRestore).
+		saying("restore the archive in place of a recovery")
+	a.finding.adviseLoss(c, Loss{[]string{name}, holders},
+		append(steps, dropMachine(name), a.restoreMachine(m, restore))...)
 }
 
 // reachesOf returns the comparisons for the machines that a remedy continues from the newest log of

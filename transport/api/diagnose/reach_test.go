@@ -1,8 +1,10 @@
 package diagnose
 
 import (
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -42,13 +44,13 @@ func lostMajority() *hosting {
 }
 
 func TestRestoreComesFirstIfTheArchiveReachesFurther(t *testing.T) {
-	const restore, test = "tidelock restore file:///b ", "tidelock restore file:///b --plan"
+	const restore, test = "--cluster: tidelock restore file:///b ", "restore file:///b --plan"
 	for name, c := range map[string]struct {
 		further, seen, first string // further names a machine; "?": the archive is not read
 	}{
 		"default":    {"default", "the last entry of node 3 is from 1970-01-01T00:00:01", restore},
-		"named":      {"m0", "the archive reaches further, to 1970-01-01T00:00:02", restore},
-		"no further": {"", "the archive reaches no further", ""},
+		"named":      {"m0", "the archive reaches further, to 1970-01-01T00:00:02", "machine m0 in"},
+		"no further": {"", "at file:///b, the archive reaches no further", ""},
 		"unread":     {"?", "the archive may reach further", test},
 	} {
 		h := lostMajority()
@@ -67,20 +69,79 @@ func TestRestoreComesFirstIfTheArchiveReachesFurther(t *testing.T) {
 		_, text := adviceOn(v, "no_quorum")
 		before, _, hasRecovery := strings.Cut(text, "tidelock recover DIR")
 		if !hasRecovery || !strings.Contains(before, c.seen) || !strings.Contains(before, c.first) ||
-			strings.Contains(text, test) != (c.first == test) ||
+			strings.Contains(before, test) != (c.first != "") ||
+			strings.Contains(text, restore) != (c.first == restore) ||
 			c.first == "" && strings.Contains(text, "tidelock restore") {
 			t.Errorf("%s: got %s", name, text)
 		}
 	}
 }
 
-func TestClusterIsNotRestoredForANamedMachineIfThatLosesOtherWrites(t *testing.T) {
-	steps := RestoreFirst([]ArchiveReach{
-		{Machine: core.DefaultMachine, Time: 9, ArchivedTime: 5, Reach: ReachNoFurther},
-		{Machine: "m", Time: 3, ArchivedTime: 5, Reach: ReachFurther},
-	}, nil)
-	if len(steps) != 1 || steps[0].Act != actLook || !strings.Contains(steps[0].Text, "machine m") {
-		t.Errorf("got %+v", steps)
+func TestClusterIsRestoredOnlyIfTheDefaultMachineLags(t *testing.T) {
+	at := Location{URL: "file:///b"}
+	all := []ArchiveReach{
+		{Machine: core.DefaultMachine, Location: at, Time: 5, ArchivedTime: 5, Reach: ReachNoFurther},
+		{Machine: "ahead", Location: at, Time: 9, ArchivedTime: 5, Reach: ReachNoFurther},
+		{Machine: "lags", Location: at, Time: 3, ArchivedTime: 5, Reach: ReachFurther},
+		{Machine: "level", Location: at, Time: 5, ArchivedTime: 5, Reach: ReachNoFurther},
+		{Machine: "unsaved", Location: at, Time: 9, Reach: ReachUnknown},
+	}
+	const test = `^if no newer copy .*drop nothing.*: tidelock restore file:///b --plan\n`
+	for reach, want := range map[string]string{
+		ReachNoFurther: `then restore machine lags in .*: raft-client cluster why$`,
+		ReachFurther: `then stop all nodes\nthen save .*\(ahead, unsaved\).*--save FILE\n` +
+			`.*: tidelock restore file:///b$`,
+	} {
+		all[0].Reach = reach
+		got := strings.Join(RestoreFirst(all), "\n")
+		if !regexp.MustCompile(test + want).MatchString(got) {
+			t.Errorf("%s: got %s", reach, got)
+		}
+	}
+}
+
+func TestArchiveMayReachFurtherWhileABackupIsLost(t *testing.T) {
+	lost := &core.BackupStatus{Destination: "file:///b", Lost: "a.snap"}
+	for name, lose := range map[string]func(*hosting){
+		"default": func(h *hosting) { h.nodes[2].Status.Backup = lost },
+		"named":   func(h *hosting) { h.replica(0, 3).Backup = lost },
+	} {
+		h := lostMajority()
+		h.schedule(3)
+		lose(h)
+		v := h.view()
+		v.ReadArchiveWith(func(all []ArchiveReach) {
+			for i, r := range all {
+				all[i].Compare(r.Last, r.Time)
+			}
+		})
+		_, text := adviceOn(v, "no_quorum")
+		if strings.Contains(text, "no further") || !strings.Contains(text, "a backup is lost") {
+			t.Errorf("%s: got %s", name, text)
+		}
+	}
+}
+
+func TestHostWithBackupsOfItsOwnIsAFinding(t *testing.T) {
+	for name, c := range map[string]struct {
+		own, now time.Duration // the others have a backup from 60 minutes
+		want     int
+	}{
+		"shared":            {60, 90, 0},
+		"its own":           {70, 90, 1},
+		"not yet listed":    {70, 75, 0},
+		"of another period": {0, 90, 0},
+	} {
+		h := newHosting()
+		h.schedule(1, 2, 3)
+		for i, last := range []time.Duration{60, 60, c.own} {
+			s := h.nodes[i].Status
+			s.Time, s.Backup.EveryMS = int64(c.now*time.Minute), time.Hour.Milliseconds()
+			s.Backup.Name, s.Backup.Last = last.String(), int64(last*time.Minute)+1
+		}
+		if list, text := adviceOn(h.view(), "backup_lost"); len(list) != c.want {
+			t.Errorf("%s: got %s", name, text)
+		}
 	}
 }
 

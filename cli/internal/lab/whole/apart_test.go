@@ -102,6 +102,7 @@ func (o operator) execute(
 			dialed, err := connect.Dial(c)
 			return wrap(dialed), err
 		},
+		DialPeer: o.clients.Dial,
 	}
 	root := &cli.Command{Name: "raft-client", Subcommands: append(users.New(env), cluster.New(env),
 		put.New(env), get.New(env), call.New(env), call.NewQuery(env), log.New(env), script.New(env),

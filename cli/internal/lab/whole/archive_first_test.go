@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -41,13 +42,22 @@ func TestAdvisedRestoreOfAMachineBringsBackWhatItsSurvivorLacks(t *testing.T) {
 			"cluster recover --on-machine a --plan", "cluster recover --on-machine * --plan",
 		} {
 			o.says(all, line, "the archive reaches further")
-			o.says(all, line, "raft-client machine restore a file://"+dir)
+			o.says(all, line, "drop nothing, and recover): tidelock restore file://"+dir+" --plan\n")
+			if plan := o.run(all, line); strings.Contains(plan, "machine drop") {
+				t.Errorf("got %s, want no drop", plan)
+			}
 		}
-		_, told, _ := strings.Cut(o.run(all, "cluster why"), "in place of a recovery")
+		_, told, _ := strings.Cut(o.run(all, "cluster why"), "machine_no_quorum")
+		before, told, _ := strings.Cut(told, "file://"+dir+" --plan\n")
+		holders := fmt.Sprintf("only node %d, node %d, node %d have:\n", a.Replicas[0], a.Replicas[1],
+			a.Replicas[2])
+		if !strings.Contains(before, holders) || strings.Contains(before, "--force") {
+			t.Errorf("got %s, want the holders, and the test as the first step", before)
+		}
 		told, _, _ = strings.Cut(told, "cluster recover")
 		command := regexp.MustCompile(`raft-client (.*?)( --endpoints.*)?\n`)
 		steps := command.FindAllStringSubmatch(told, -1)
-		if len(steps) != 3 {
+		if len(steps) != 3 || !strings.HasSuffix(steps[2][1], "--replicas 3") {
 			t.Fatalf("got %s, want a removal, a drop and a restore", told)
 		}
 		for _, step := range steps {
@@ -71,12 +81,28 @@ func TestPlansOfStoppedNodesNameTheArchive(t *testing.T) {
 		away := "cluster recover " + f.Host(2).Dir()
 		for _, line := range []string{away + " --survivors 2 --plan", away + " --all --plan"} {
 			o.says("2", line, "the archive reaches further")
+			o.says("2", line, " --plan\nfirst   then stop all nodes\n")
 			o.says("2", line, "tidelock restore file://"+dir+"\n")
 		}
 		current := "cluster recover " + f.Host(3).Dir() + " --survivors 3 --plan"
-		o.says("3", current, "the archive reaches no further")
+		o.says("3", current, dir+", the archive reaches no further")
 		f.Check(os.Rename(dir, dir+".away"))
 		o.says("3", current, "the archive may reach further")
+	})
+}
+
+func TestPlanDoubtsTheBackupBeneathAMountPoint(t *testing.T) {
+	dir := t.TempDir() + "/backups"
+	withFleet(t, 3, archivingTo(&dir), func(t *testing.T, f *fleet) {
+		f.Pass(30 * time.Second)
+		f.Check(os.Rename(dir, dir+".volume"))
+		f.Check(os.Mkdir(dir, 0o700))
+		f.Pass(30 * time.Second)
+		for id := core.NodeID(1); id <= 3; id++ {
+			f.Host(id).Stop()
+		}
+		operator{f.Cluster}.says("2", "cluster recover "+f.Host(2).Dir()+" --survivors 2 --plan",
+			"the archive may reach further than")
 	})
 }
 
