@@ -114,6 +114,14 @@ groups:
           summary: "{{ $labels.job }} has no recent backup"
           description: Run raft-client cluster why.
 
+      - alert: TidelockBackupLost
+        expr: max by (job) (tidelock_backup_lost) == 1
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The backup location of {{ $labels.job }} has lost a backup"
+          description: Check that its volume is mounted, and run raft-client cluster why.
+
       - alert: TidelockMachineNearLimit
         expr: |
           max by (job, machine) (

@@ -163,6 +163,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: tidelock_backup_lost{machine="a"}
+        values: 0x35 1x30 0x25
+    promql_expr_test:
+      - { eval_time: 30m, expr: ALERTS }
+      - eval_time: 60m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="TidelockBackupLost"}', value: 1 }]
+      - { eval_time: 90m, expr: ALERTS }
+
+  - interval: 1m
+    input_series:
       - series: tidelock_machine_script_limit_ratio{machine="a"}
         values: 0.1x54 0.9x37
     promql_expr_test:

@@ -56,6 +56,7 @@ func (c *collector) collect(s scrape) {
 		s.put("backup_interval_seconds", float64(b.EveryMS)/1e3)
 		s.put("backup_size_bytes", float64(b.Bytes))
 		s.put("backup_failures_total", float64(b.Failures))
+		s.putBool("backup_lost", b.Lost != "", core.DefaultMachine)
 	}
 	if c.meter != nil {
 		s.script(c.meter)

@@ -144,6 +144,7 @@ var definitions = []definition{
 	{"backup_interval_seconds", gauge, "", "Time between scheduled backups."},
 	{"backup_size_bytes", gauge, "", "Size of the newest verified backup."},
 	{"backup_failures_total", counter, "", "Failed attempts of this node to make a backup."},
+	{"backup_lost", gauge, "machine", "1 if a backup that this node has seen is gone, unpruned."},
 
 	{"machines", gauge, "state", "Machines other than the default one: creating, ready or dropped."},
 	{"moves_pending", gauge, "", "Moves of replicas that are planned or under way."},

@@ -154,6 +154,7 @@ func (s scrape) replica(name string, r *directory.Replica) {
 	s.timers(name, &r.Timers)
 	if b := r.Backup; b != nil {
 		s.put("machine_backup_last_success_timestamp_seconds", seconds(b.Last), name)
+		s.putBool("backup_lost", b.Lost != "", name)
 	}
 	if r.Role != "leader" {
 		return

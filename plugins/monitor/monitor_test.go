@@ -157,7 +157,7 @@ func TestNodeHasAllMetrics(t *testing.T) {
 	s := n.Status() // with what a single node lacks
 	g := &s.Groups[0]
 	g.Members = append(g.Members, core.MemberStatus{ID: 2, Role: "voter", Match: g.LastIndex - 2})
-	s.Backup, s.Disk.SizeBytes = &core.BackupStatus{Last: 5e9, EveryMS: 60e3}, 1
+	s.Backup, s.Disk.SizeBytes = &core.BackupStatus{Last: 5e9, EveryMS: 60e3, Lost: "a.snap"}, 1
 	c := core.CertificateStatus{File: "\xff.pem", Ends: "1970-01-01T00:01:00Z"}
 	s.Certificates = []core.CertificateStatus{c, c, {File: c.File, Clients: true, Error: "gone"}}
 	s.Issuers = []core.IssuerStatus{{Name: "app", Keys: &core.IssuerKeys{Usable: 2, FailingMS: 3000}}}
@@ -178,7 +178,8 @@ func TestNodeHasAllMetrics(t *testing.T) {
 		`route_responses_total{machine="default",route="GET /keys/{key}",status="2xx"} 1`,
 		`route_refusals_total{code="not_found"} 1`,
 		`issuer_keys{issuer="app"} 2`, `issuer_failing_seconds{issuer="app"} 3`,
-		"backup_last_success_timestamp_seconds 5\n", "backup_interval_seconds 60\n")
+		"backup_last_success_timestamp_seconds 5\n", "backup_interval_seconds 60\n",
+		`backup_lost{machine="default"} 1`)
 
 	m.node.status = n.Status
 	if err := n.Close(); err != nil {
