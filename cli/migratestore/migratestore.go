@@ -35,7 +35,9 @@ func New(s program.Streams) *cli.Command {
 			"directory of the node; if the two differ, the snapshots are copied, too. The source\n" +
 			"does not change. The target is valid only after it has been read back and compared.\n" +
 			"Both stores take their options as in a node. Then start the node with --store and\n" +
-			"the new name. Take one node at a time;\n" + program.StopGate + ".\n\n" +
+			"the new name. Take one node at a time, and wait for tidelock ready --safe before\n" +
+			"each stop. Only with fewer than three voters, a machine with one replica or nodes\n" +
+			"of 0.7, wait for cluster status instead.\n\n" +
 			"  tidelock migrate-store --from wal:data/node1 --to pebble:data/node1 --check\n" +
 			"  tidelock migrate-store --from wal:data/node1 --to pebble:data/node1",
 		Flags: append([]cli.Flag{

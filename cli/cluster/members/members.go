@@ -70,7 +70,10 @@ func read(ctx context.Context, o connect.Options) (list, error) {
 	if g.FeatureLevel >= core.LevelDirectory {
 		l.DrainedSpares, err = s.Drained(ctx, slices.Collect(maps.Values(l.Successors)))
 	}
-	return l, err
+	if err != nil {
+		quote.Fprintf(o.Err, "warning: drained spares are not marked: %v\n", err)
+	}
+	return l, ctx.Err()
 }
 
 // Text implements connect.Result.

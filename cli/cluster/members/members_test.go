@@ -77,6 +77,11 @@ func TestDrainedNodeIsNoSpareForNamedMachines(t *testing.T) {
 			t.Errorf("got %+v, want the end %q", got, want)
 		}
 	}
+	cluster.Value = json.RawMessage(`[]`)
+	got := cluster.Run(t, New, "", "members", "--endpoints", "h:1")
+	if got.Code != 0 || !strings.Contains(got.Out, "h:9004") || !strings.Contains(got.Err, "drained") {
+		t.Errorf("without the directory: got %+v", got)
+	}
 }
 
 func TestSparesAreShownWithTheVotersThatTheyWouldReplace(t *testing.T) {

@@ -153,4 +153,5 @@ func (a adviceWriter) Write(text []byte) (int, error) {
 func (a adviceWriter) IsTerminal() bool { return IsTerminal(a.w) }
 
 // StopGate follows each hint to stop a node that may be a healthy voter.
-const StopGate = "before the stop, wait for tidelock ready --safe, or else for cluster status"
+const StopGate = "before the stop, wait for tidelock ready --safe; only with fewer than three " +
+	"voters, a machine with one replica or nodes of 0.7, wait for cluster status instead"
