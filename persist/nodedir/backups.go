@@ -12,8 +12,17 @@ import (
 // BackupsName is the file with Backups. Versions before 0.9 ignore it.
 const BackupsName = "backups.json"
 
-// maxBackupsFile is the maximum size of BackupsName, in bytes.
-const maxBackupsFile = 32 << 20
+const (
+	backupsFormat = 1
+	// maxBackupsFile is the maximum size of BackupsName, in bytes.
+	maxBackupsFile = 32 << 20
+)
+
+// backupsFile is the content of BackupsName, without its checksum.
+type backupsFile struct {
+	Format int `json:"format"`
+	Backups
+}
 
 // Backups is what a node knows of its scheduled backups.
 type Backups struct {
@@ -23,14 +32,20 @@ type Backups struct {
 
 // ReadBackups reads BackupsName, and corrects a flipped bit. Errors: fs.ErrNotExist,
 // core.ErrCorrupt.
-func ReadBackups(fsys vfs.FS, dir string) (b Backups, err error) {
-	err = readLimited(Corrected(fsys), filepath.Join(dir, BackupsName), maxBackupsFile, &b)
-	return b, err
+func ReadBackups(fsys vfs.FS, dir string) (Backups, error) {
+	var found backupsFile
+	path := filepath.Join(dir, BackupsName)
+	err := readLimited(Corrected(fsys), path, maxBackupsFile, &found)
+	if err == nil && found.Format != backupsFormat {
+		return Backups{}, fmt.Errorf("%s: format %d, want %d: written by another version", path,
+			found.Format, backupsFormat)
+	}
+	return found.Backups, err
 }
 
 // WriteBackups replaces BackupsName, atomically and durably.
 func WriteBackups(fsys vfs.FS, dir string, b Backups) error {
-	content, err := json.Marshal(b)
+	content, err := json.Marshal(backupsFile{backupsFormat, b})
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", BackupsName, err)
 	}

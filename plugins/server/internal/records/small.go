@@ -18,7 +18,7 @@ const maxSmallBytes = 16 << 20
 // smallNames are the small files that a start reads.
 var smallNames = []string{
 	nodedir.IdentityName, nodedir.RunsName, nodedir.ReplicasName, nodedir.AuditName,
-	nodedir.DigestsName,
+	nodedir.DigestsName, nodedir.BackupsName,
 }
 
 // copies is a file system that keeps the content of the small files: as it was at the start, or as

@@ -84,6 +84,21 @@ func TestDigestsAreWrittenAndCheckedLikeOtherSmallFiles(t *testing.T) {
 	must(nodedir.ReadDigests(fsys, "d"))
 }
 
+func TestNotesOfBackupsAreCheckedLikeOtherSmallFiles(t *testing.T) {
+	fsys := fsForTest(t)
+	r, _, _ := startOn(t, fsys)
+	if err := r.SaveBackups(nodedir.Backups{URL: "file:///b"}); err != nil {
+		t.Fatal(err)
+	}
+	put(t, fsys, nodedir.BackupsName, "{")
+	if err := r.SmallFiles().Rewrite(nodedir.BackupsName); err != nil {
+		t.Fatal(err)
+	}
+	if b := must(nodedir.ReadBackups(fsys, "d")); b.URL != "file:///b" {
+		t.Errorf("got %+v", b)
+	}
+}
+
 func TestDamagedAuditIsLeftToTheOperator(t *testing.T) {
 	fsys := fsForTest(t)
 	put(t, fsys, nodedir.AuditName, "{")
