@@ -162,6 +162,9 @@ func (m Membership) String() string {
 			parts = append(parts, r.name+"="+list(ids))
 		}
 	}
+	if ids := m.transients(); len(ids) > 0 {
+		parts = append(parts, "transient="+list(ids))
+	}
 	if m.Placed {
 		parts = append(parts, "places="+m.disks())
 	}

@@ -13,3 +13,13 @@ func (m Membership) WithoutTransients() Membership {
 	}
 	return m
 }
+
+// transients returns the members that are Transient, ascending.
+func (m Membership) transients() (ids []NodeID) {
+	for _, member := range m.Members {
+		if member.Transient {
+			ids = append(ids, member.ID)
+		}
+	}
+	return ids
+}

@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -19,6 +20,9 @@ func TestEncodingOfTransientMembers(t *testing.T) {
 	_, _, err = core.DecodeMembership([]byte("\x82\x06\x08" + members))
 	if !errors.Is(err, core.ErrMembership) {
 		t.Errorf("at feature level 8: got %v", err)
+	}
+	if !strings.Contains(m.String(), " transient=2 ") {
+		t.Errorf("got %v, want the transient member", m)
 	}
 	if m.WithoutTransients().Members[1].Transient || !m.Members[1].Transient {
 		t.Errorf("WithoutTransients keeps a flag, or modifies %+v", m.Members)

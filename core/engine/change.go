@@ -53,7 +53,7 @@ func (g *group) mayChange(status raft.Status, c *Call, out *Effects) bool {
 	switch {
 	case !status.Counted || !status.ReadyToRead:
 		g.refuse(c, core.ErrBusy, out) // elected too recently to know who answers
-	case g.roll != nil, g.change == nil && !g.raft.Settled() && g.changesOnlyAPIs(status):
+	case g.roll != nil, g.change == nil && !g.raft.Settled() && g.recordsAnnouncements(status):
 		g.refuse(c, core.ErrBusy, out) // it ends soon, and may change nothing that an operator sees
 	case g.change != nil || !g.raft.Settled():
 		g.fail(c, codePending, "another change of the members is under way; try again when it has "+
@@ -91,9 +91,9 @@ func (g *group) decideChange(s raft.Status, change core.Change, wall int64, c Ca
 	}
 }
 
-// changesOnlyAPIs reports whether the newest membership differs from the committed one, and only in
-// client addresses and in which members are transient.
-func (g *group) changesOnlyAPIs(s raft.Status) bool {
+// recordsAnnouncements reports whether the newest membership differs from the committed one, and
+// only in what members announce: their client addresses, and whether they are transient.
+func (g *group) recordsAnnouncements(s raft.Status) bool {
 	committed, none := g.raft.MembershipAt(s.Commit), func(core.Member) string { return "" }
 	return !committed.Equal(s.Membership) &&
 		committed.WithAPIs(none).WithoutTransients().Equal(

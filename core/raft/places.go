@@ -94,6 +94,7 @@ func (r *Raft) recordDisk(p *peer, m *core.Message) bool {
 		if r.placed() {
 			*p = peer{
 				id: p.id, member: p.member, disk: disk, diskActive: p.diskActive, next: r.log.last.Index + 1,
+				isTransient: p.isTransient, // a rejection does not state it
 			}
 		}
 		r.updateCounts(p)
