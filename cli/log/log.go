@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"os/signal"
 	"slices"
 	"syscall"
@@ -210,9 +209,7 @@ const brokenPipe exit.Code = 128 + 13
 // outlastPipe lets read remove its copy of a store after the reader of the output has left, as head
 // does. SIGPIPE would end the process at once.
 func outlastPipe(read func() error) error {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGPIPE)
-	defer signal.Stop(signals)
+	signal.Ignore(syscall.SIGPIPE)
 	err := read()
 	if e, ok := errors.AsType[*fs.PathError](err); ok && e.Err == syscall.EPIPE {
 		return exit.Reported(exit.WithCode(err, brokenPipe))
