@@ -55,6 +55,7 @@ func TestSamplesHaveNoZeroField(t *testing.T) {
 		// What only a placed membership has is in transporttest.PlacedSample.
 		placed := strings.HasSuffix(path, ".Placed") || strings.HasSuffix(path, ".Disk") ||
 			strings.HasSuffix(path, ".Level") || strings.HasSuffix(path, ".API") ||
+			strings.HasSuffix(path, ".Transient") ||
 			strings.HasSuffix(path, ".Epoch") // the checks of transporttest send one
 		if v.IsZero() && !unsent && !placed {
 			t.Errorf("%s is zero", path)

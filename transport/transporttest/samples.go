@@ -24,6 +24,7 @@ func PlacedSample(from, to core.NodeID) core.Message {
 	m.Snapshot.Membership = m.Snapshot.Membership.Place(func(o core.Member) core.DiskID {
 		return core.DiskID(o.ID) << 60
 	}).AtLevel(core.NewestFeatureLevel()).WithAPIs(func(core.Member) string { return "clients:1" })
+	m.Snapshot.Membership.Members[0].Transient = true
 	return m
 }
 

@@ -17,7 +17,9 @@ func TestPluginsOfTheGuideKeepTheirContracts(t *testing.T) {
 	blocks := examplesOf(readPage(t, "plugins/writing-plugins.md"), "sh")
 	script := lineByLine(blocks[0])
 	for _, page := range pagesIn(t, "plugins") {
-		script += savingPlugins(readPage(t, page))
+		if page != "plugins/embedding.md" { // it has a module of its own; see TestEmbeddingGuideWorks
+			script += savingPlugins(readPage(t, page))
+		}
 	}
 	checks, node := cutLastLine(blocks[1])
 	script += "unset BROKER\n" + lineByLine(checks) + node + " &\n" +
