@@ -340,10 +340,12 @@ func (s *Scheduler) save(ctx context.Context, n Node, b Backup) (Backup, error) 
 	defer cancel()
 	bucket := s.bucket()
 	err := save(saving, bucket, &b, func(w io.Writer) error { return n.Backup(saving, w) })
-	if err != nil {
+	if err != nil && ctx.Err() == nil { // a node that stops changes the bucket no more
 		removing, cancel := context.WithTimeout(ctx, listTime)
 		defer cancel()
 		_ = remove(removing, bucket, b.Name) // or prune does so later
+	}
+	if err != nil {
 		return b, err
 	}
 	s.served, s.answered, s.returned = s.origin, s.rival, time.Time{}
