@@ -27,6 +27,9 @@ func (r *rot) flipSmallFile(w *whole.World) bool {
 	case nodedir.HeardName: // its reader corrects it
 		_, err := nodedir.ReadHeard(vfs.OS(), w.Host(id).Dir())
 		isNoticed = err == nil
+	case nodedir.BackupsName: // likewise
+		_, err := nodedir.ReadBackups(vfs.OS(), w.Host(id).Dir())
+		isNoticed = err == nil
 	case "reserve", "reserve.start": // nothing reads them
 		isNoticed = true
 	}

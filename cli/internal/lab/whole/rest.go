@@ -208,7 +208,9 @@ func (w *World) compareReplicas(census directory.Census) error {
 			}
 			for _, m := range r.Members {
 				isUp := m.Alive || m.ID == h.Node || slices.Contains(stalled[r.Group], m.ID)
-				if r.Role == "leader" && m.Role == "voter" && m.Place == "" && isUp && !m.Differs {
+				// A replica that was rebuilt gets its vote only once it has had the room to catch up.
+				hasVote := m.Place == "" || slices.Contains(stalled[r.Group], m.ID)
+				if r.Role == "leader" && m.Role == "voter" && hasVote && isUp && !m.Differs {
 					voters[r.Group] = append(voters[r.Group], m.ID)
 				}
 			}

@@ -118,8 +118,10 @@ func (w *world) returnLate() {
 	late := w.host(inOrder(g.Replicas)[0])
 	late.stop()
 	w.Pass(w.replaceAfter + 4*second)
-	for _, id := range inOrder(w.truth.Group(g.ID).Replicas)[:len(g.Replicas)/2+1] {
-		w.host(id).stop()
+	if now := w.truth.Group(g.ID); now != nil { // an earlier drop may have ended meanwhile
+		for _, id := range inOrder(now.Replicas)[:len(g.Replicas)/2+1] {
+			w.host(id).stop()
+		}
 	}
 	w.Pass(w.replaceAfter + 2*second)
 	late.start()
