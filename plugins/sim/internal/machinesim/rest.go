@@ -187,14 +187,14 @@ func (h *host) unrest() error {
 }
 
 // checkServes checks that a machine takes a write, and that each replica has all writes once. It
-// returns false if a delayed change of the directory has placed the machine again meanwhile.
+// returns false if a delayed change of the directory has moved or dropped the machine meanwhile.
 func (w *world) checkServes(g *directory.Group) bool {
 	l := w.ledger(g.ID)
 	for _, id := range g.Replicas {
 		if h := w.host(id); !h.isGone {
 			known := len(l.acknowledged)
 			items := w.insist(h, g, false)
-			if w.isPlacedAgain(g) {
+			if w.hasChanged(g) {
 				return false
 			}
 			l.checkItems(items, known)
@@ -202,16 +202,16 @@ func (w *world) checkServes(g *directory.Group) bool {
 			w.insist(h, g, true)
 		}
 	}
-	return !w.isPlacedAgain(g)
+	return !w.hasChanged(g)
 }
 
-func (w *world) isPlacedAgain(g *directory.Group) bool {
+func (w *world) hasChanged(g *directory.Group) bool {
 	now := w.truth.Group(g.ID)
-	return now != nil && now.Epoch != g.Epoch
+	return now == nil || now.State == directory.Dropped || now.Epoch != g.Epoch
 }
 
 // insist sends writes or reads until one is carried out, and returns its result. It stops if
-// the group is placed again.
+// the group is moved or dropped.
 func (w *world) insist(h *host, g *directory.Group, isWrite bool) []byte {
 	var reply core.Reply
 	isAsking, isDone := false, false
@@ -223,7 +223,7 @@ func (w *world) insist(h *host, g *directory.Group, isWrite bool) []byte {
 				reply, isAsking, isDone = got, false, succeeded(got)
 			})
 		}
-		return isDone || w.isPlacedAgain(g)
+		return isDone || w.hasChanged(g)
 	}) {
 		w.Fail(ruleRest, "group %d does not serve at node %d: %+v", g.ID, h.id, reply)
 	}
