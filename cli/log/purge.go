@@ -90,6 +90,9 @@ func (p purger) run(ctx context.Context) error {
 		return p.Report(err, 0)
 	}
 	result.Done = p.confirm && result.failures() == 0
+	if !p.JSON {
+		fmt.Fprintln(p.Err, "note: a purge does not reach the disks of former members")
+	}
 	result.printRest(p.Err)
 	result.printRemoval(p.Err)
 	if err := p.Print(result, nil); err != nil || result.Done || !p.confirm {

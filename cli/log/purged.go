@@ -108,7 +108,6 @@ func (p purged) refusal() (denied error) {
 
 // printRest warns of the files that a purge does not remove.
 func (p purged) printRest(w io.Writer) {
-	fmt.Fprintln(w, "note: a purge does not reach the disks of former members")
 	aside := map[core.NodeID]bool{}
 	for _, m := range p.Machines {
 		for _, r := range m.Replicas {
