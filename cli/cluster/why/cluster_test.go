@@ -38,11 +38,11 @@ type faults struct {
 	skew  atomic.Uint64                            // of its state
 }
 
-// faultRegistry maps the directory of a store to the faults of its node.
+// faultRegistry maps a data directory to the faults of its node.
 var faultRegistry sync.Map
 
 func faultsOf(e plugins.Env) *faults {
-	found, _ := faultRegistry.LoadOrStore(e.Dir, new(faults))
+	found, _ := faultRegistry.LoadOrStore(filepath.Dir(e.Dir), new(faults))
 	return found.(*faults)
 }
 
