@@ -23,7 +23,7 @@ func archivingTo(dir *string) func(*server.Config) {
 func TestAdvisedRestoreOfAMachineBringsBackWhatItsSurvivorLacks(t *testing.T) {
 	dir := t.TempDir()
 	withHosting(t, Options{Nodes: 5, Adjust: archivingTo(&dir)}, func(t *testing.T, h hosting) {
-		a, o := h.CreateMachine("a", adder, 3), operator{h.Cluster}
+		a, o := h.CreateMachine("a", adder, 3), operator(h)
 		other, survivor := h.outside(a)[0], h.Host(a.Replicas[0])
 		h.add(other, "a", 1)
 		h.Pass(11 * time.Second)
