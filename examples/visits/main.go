@@ -79,7 +79,7 @@ func serve(c server.Config) error {
 }
 
 // config returns the configuration of a node. It reads the variables that the commands of tidelock
-// read, so that both agree. Without discovery, it is that of one of three nodes on this host.
+// read, so that both agree. Without discovery, the node is one of three on this host.
 func config(id core.NodeID) server.Config {
 	c := server.Config{
 		ID: id, Machine: server.Plugin{Name: "visits"}, Log: slog.Default(),

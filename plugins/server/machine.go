@@ -17,8 +17,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// machineDir returns Env.Dir of the machine. Releases up to 0.8 gave it the directory of the store,
-// which it keeps until prepareMachineDir has seen that it has no files there.
+// machineDir returns Env.Dir of the machine. Releases up to 0.8 used the store's directory. A
+// machine keeps that directory until prepareMachineDir has found none of its files there.
 func (c Config) machineDir() string {
 	own := nodedir.Machine(c.Dir)
 	_, missing := os.Stat(own)

@@ -116,7 +116,7 @@ func copyPattern(dir string) string {
 func removeCopies(dir string) {
 	names, _ := fs.Glob(os.DirFS(os.TempDir()), copyPattern(dir)) // the pattern is valid
 	for _, name := range names {
-		_ = os.RemoveAll(filepath.Join(os.TempDir(), name)) // it may be that of another user
+		_ = os.RemoveAll(filepath.Join(os.TempDir(), name)) // another user may own the copy
 	}
 }
 

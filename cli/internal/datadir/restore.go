@@ -50,7 +50,7 @@ type RestoreRequest struct {
 	// At is the time that the user has asked for, if any. The node keeps it for machine restore.
 	At time.Time
 
-	Store, Machine string // names of plugins; an empty Machine is that of the backup
+	Store, Machine string // names of plugins; an empty Machine means the backup's plugin
 	StoreOptions   map[string]string
 	MachineOptions func(plugin string) map[string]string // nil: the defaults
 	Env            plugins.Env                           // for both plugins, except Dir
@@ -131,7 +131,7 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		}
 		err = nodedir.WriteUnrestored(m.fs, r.Dir, done.notes)
 	}
-	if err == nil && done.plugin != defaults.Machine { // or it would share that of the store
+	if err == nil && done.plugin != defaults.Machine { // else it would use the store's directory
 		err = m.fs.MkdirAll(nodedir.Machine(r.Dir))
 	}
 	if err == nil {

@@ -41,7 +41,7 @@ type Machine struct {
 }
 
 // Load opens the plugin of a state, calls prepare unless that is nil, and restores body to its end.
-// A nil body is the empty state. Errors: ErrNoPlugin, those of body, and those of the machine.
+// A nil body is the empty state. It returns ErrNoPlugin, or an error of body or the machine.
 func (c Choice) Load(
 	meta backup.Meta, body io.Reader, env plugins.Env, prepare func(*session.Machine),
 ) (m Machine, err error) {
@@ -79,7 +79,7 @@ func (c Choice) Load(
 	return m, nil
 }
 
-// Check returns ErrNoPlugin if the user has named another plugin than that of a state.
+// Check returns ErrNoPlugin if the user has named a plugin that did not write the state.
 func (c Choice) Check(meta backup.Meta, body io.Reader) (err error) {
 	if c.Name != "" {
 		_, _, err = c.choose(meta, &state{Reader: body}, plugins.Env{})
@@ -109,7 +109,8 @@ func (c Choice) choose(
 		return signer, true, nil
 	}
 	label, _, _ := strings.Cut(meta.Machine, " ")
-	if c.Name == "" && (label == defaults.Machine || !isBuiltIn(label)) {
+	labelsPlugin := label != defaults.Machine && isBuiltIn(label)
+	if c.Name == "" && !labelsPlugin {
 		return "", false, refuse("the data belong to a machine in Go whose plugin they do not name; " +
 			"run the command with the binary and the --machine of its nodes")
 	}

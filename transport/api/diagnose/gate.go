@@ -36,7 +36,8 @@ func (v *View) isPlannedStop(f *Finding, s Step) bool {
 	}
 	restarts := s.Act == actReconfigure || s.Act == actUpdate || s.Act == actRevert
 	isOfVoter := s.Nodes == nil || slices.ContainsFunc(s.Nodes, v.mayVote)
-	return (restarts || s.stops) && isOfVoter
+	isStop := restarts || s.stops
+	return isStop && isOfVoter
 }
 
 // votesOf returns the groups in which a node is a voter.

@@ -180,7 +180,8 @@ func LocationOf(nodes []Node, census *directory.Census) (l Location) {
 	}
 	for _, h := range cmp.Or(census, new(directory.Census)).Nodes {
 		for _, r := range h.Replicas {
-			l.HasLost = l.HasLost || r.Backup != nil && r.Backup.Lost != ""
+			hasLost := r.Backup != nil && r.Backup.Lost != ""
+			l.HasLost = l.HasLost || hasLost
 		}
 	}
 	return l
@@ -221,9 +222,10 @@ func (v *View) adviseToRestoreFirst(f *Finding) {
 // adviseOnArchive adds the remedies that come before a recovery with some condition.
 func (a adviser) adviseOnArchive(c *Condition, all []ArchiveReach) {
 	v, steps, lagging := a.view, stepsBefore(all), withReach(all, ReachFurther)
+	withholdsLosses := len(v.refusers()) > 0 || v.isBlind() // see withholdLosses
 	switch {
 	case steps == nil:
-	case len(lagging) > 0 && (len(v.refusers()) > 0 || v.isBlind()): // see withholdLosses
+	case len(lagging) > 0 && withholdsLosses:
 	case steps[len(steps)-1].Act == actRestore:
 		a.finding.adviseLoss(c, Loss{Nodes: ids(v.Replicas)}, steps...)
 	case len(lagging) == 0 || all[0].Machine == core.DefaultMachine || !v.isLed():

@@ -64,7 +64,7 @@ type Enabler struct {
 
 	// Only for the goroutine of Run.
 	term    core.Term  // the newest in which this node has led
-	backlog core.Index // an entry after all those of earlier terms
+	backlog core.Index // no entry of an earlier term follows it
 	lacking string     // the commands that were logged as missing
 }
 

@@ -96,7 +96,8 @@ func (p poll) decide(before core.CommandList) core.CommandList {
 		missing := slices.Sorted(slices.Values(slices.Concat(t.lacking, t.silent)))
 		wasEnabled := before.MayHaveRun(name)
 		isResumed := wasEnabled && t.votersWith > t.voters/2
-		goesOn := !t.isDisputed && (before.IsEnabled(name) || isResumed)
+		mayGoOn := before.IsEnabled(name) || isResumed
+		goesOn := mayGoOn && !t.isDisputed
 		switch {
 		case len(missing) == 0, goesOn:
 			next.Enabled = append(next.Enabled, name)
