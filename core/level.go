@@ -101,6 +101,8 @@ const (
 
 	LevelCommands  = FeatureLevel9 // the enabled commands of a CommandLister are replicated
 	LevelTransient = FeatureLevel9 // the membership says which members a leader may remove by itself
+
+	LevelResultClaims = FeatureLevel9 // keys and sessions record an end user's claims with a result
 )
 
 // NewestFeatureLevel returns the highest level that this version supports.

@@ -101,7 +101,8 @@ func ownerOf(k *key, p *access.Policy) (owner string, ok bool) {
 	case p.Floor.History != 0:
 		return user, true
 	}
-	return sender{user, p.Born(user)}.owner(), p.Account(user) != nil || access.IsBuiltIn(user)
+	owner = sender{user: user, born: p.Born(user)}.owner()
+	return owner, p.Account(user) != nil || access.IsBuiltIn(user)
 }
 
 // guardedFromStart returns the state of a group that has had access control since its first entry,

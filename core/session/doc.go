@@ -23,6 +23,7 @@
 //
 // Machine also keeps the state of core/access. While access control is on, an access.Stamp precedes
 // the header or the command, and sessions and keys belong to its user; see access.Policy.MayOwn.
+// The result of an end user also belongs to the claims of that stamp; see claims.go.
 //
 // Machine keeps the enabled commands of a core.CommandLister too; see commands.go.
 //

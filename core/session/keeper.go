@@ -218,7 +218,7 @@ func (m *Machine) keyIn(
 		return name, "", false
 	}
 	if name, _, ok = DecodeKey(data); ok && stamp.User != "" {
-		name.User = sender{stamp.User, stamp.Born}.owner()
+		name.User = sender{user: stamp.User, born: stamp.Born}.owner()
 	}
 	return name, stamp.User, ok
 }

@@ -24,7 +24,8 @@ const (
 
 // Codes of failures that reject a command with a key. The command was not applied.
 const (
-	// CodeKeyReused: the key was used for another command.
+	// CodeKeyReused: the key was used for another command, or with other claims; see
+	// IsForOtherClaims.
 	CodeKeyReused = "key_reused"
 	// CodeKeysFull: MaxKeys or MaxKeysBytes is reached, or the user's share; see core.RetryAfter.
 	CodeKeysFull = "keys_full"
@@ -72,6 +73,7 @@ type key struct {
 	index   core.Index // of the entry
 	time    int64      // of the entry
 	command hash
+	claims  claimsHash
 	pending bool  // the command is staged and has no result yet
 	staged  int32 // while pending, its index in largeResults
 	result  core.Result
@@ -112,6 +114,9 @@ func (m *Machine) applyKeyed(
 		}
 		k = nil
 	}
+	if k != nil && k.claims.conflictsWith(from.claims) {
+		return append(dst, failure(CodeKeyReused, otherClaimsMessage)), nil
+	}
 	if k != nil && k.command != sum {
 		return append(dst, failure(CodeKeyReused,
 			"the key was used for another command, or for other arguments")), nil
@@ -135,6 +140,7 @@ func (m *Machine) applyKeyed(
 		return append(dst, core.Result{Failure: f}), err
 	}
 	k = &key{name: name, index: e.Index, time: e.Time, command: sum, pending: true}
+	k.claims = from.claims
 	to := target{index: len(dst), key: k, staged: t.large.stage(), room: MaxValueBytes}
 	k.staged = to.staged
 	if charged != "" {
@@ -254,7 +260,7 @@ func (k *key) hasWaited() bool {
 func (k *key) size() int { return len(k.name.User) + len(k.name.Key) + resultSize(&k.result) }
 
 func (k *key) sum() uint64 {
-	h := mix(mix(3, uint64(k.index)), uint64(k.time))
+	h := mix(mix(3^uint64(k.claims), uint64(k.index)), uint64(k.time))
 	h = mix(h, crc64.Checksum([]byte(k.name.User), polynomial))
 	h = mix(h, crc64.Checksum([]byte(k.name.Key), polynomial))
 	h = mix(h, binary.BigEndian.Uint64(k.command[:8]))

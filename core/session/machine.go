@@ -15,8 +15,9 @@ import (
 // Codes of failures that reject a session command. The entry that gets such a result did not apply
 // the command.
 const (
-	// CodeExpired: the session does not exist or has expired. An earlier entry may have applied the
-	// command; see UnappliedFor.
+	// CodeExpired: the session does not exist, has expired or is another user's, or it has had the
+	// sequence number with other claims. An earlier entry may have applied the command; see
+	// UnappliedFor.
 	CodeExpired = "session_expired"
 	// CodeDone: the client has confirmed the result of the command with Header.Done.
 	CodeDone = "session_done"
@@ -65,6 +66,8 @@ type Machine struct {
 	standing    standing
 	bound       *Bound // of the current entry and the staged commands; nil: they have none
 	isAlone     bool   // the current entry is in a batch of its own
+
+	recordsClaims bool // the feature level is at least core.LevelResultClaims
 
 	keysMu     sync.Mutex // held to change keys, and by a Keeper to read them
 	lacksKeys  bool       // owned by the Keeper; see load
@@ -251,14 +254,14 @@ func (m *Machine) applyAs(dst []core.Result, e *core.Entry, from sender) ([]core
 		m.table.forget(s)
 		return append(dst, core.Result{}), nil
 	}
-	return m.applyCommand(dst, e, s, &h, command, user)
+	return m.applyCommand(dst, e, s, &h, command, from)
 }
 
 // applyCommand stages a new command, and returns the recorded result of one that was applied
 // before. It rejects a command that is too far ahead, or ahead of the one that it must follow,
 // without changing the session.
 func (m *Machine) applyCommand(
-	dst []core.Result, e *core.Entry, s *session, h *Header, command []byte, user string,
+	dst []core.Result, e *core.Entry, s *session, h *Header, command []byte, from sender,
 ) ([]core.Result, error) {
 	switch done := max(s.done, h.Done); {
 	case h.Sequence > done+MaxWindow:
@@ -273,6 +276,9 @@ func (m *Machine) applyCommand(
 		return append(dst, failure(CodeDone, "the client has the reply to that command")), nil
 	}
 	i, found := s.find(h.Sequence)
+	if found && s.replies[i].claims.conflictsWith(from.claims) {
+		return append(dst, failure(CodeExpired, otherClaimsMessage)), nil
+	}
 	if found && s.replies[i].pending {
 		if err := m.flush(dst); err != nil {
 			return dst, err
@@ -282,7 +288,8 @@ func (m *Machine) applyCommand(
 		return append(dst, escapeRecorded(s.replies[i].result)), nil
 	}
 	staged := m.table.addPending(s, i, h.Sequence)
-	m.stage(e, command, user,
+	s.replies[i].claims = from.claims
+	m.stage(e, command, from.user,
 		target{index: len(dst), session: s, sequence: h.Sequence, staged: staged})
 	return append(dst, core.Result{}), nil
 }

@@ -41,7 +41,7 @@ func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.hasShares, m.hasBounds = level >= core.LevelShares, level >= core.LevelBounds
 	m.hasStanding = level >= core.LevelStandingBounds
 	m.limitsEvals, m.hasOrder = level >= core.LevelEvalRecords, level >= core.LevelOrder
-	m.hasKeyAges = level >= core.LevelKeyAge
+	m.hasKeyAges, m.recordsClaims = level >= core.LevelKeyAge, level >= core.LevelResultClaims
 	if inner := m.contract.Leveled; inner != nil {
 		inner.SetLevel(level)
 	}

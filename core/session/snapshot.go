@@ -51,6 +51,7 @@ const flushBytes = 64 << 10
 //	     done     uvarint
 //	     replies  uvarint, ascending by sequence, each
 //	       sequence  uvarint
+//	       claims    the byte 2 and a uvarint, only if the claimsHash is not zero
 //	       failed    1 byte: 0 value, 1 code and message
 //	       value | code, message   each a uvarint length and the bytes
 //	   keys      uvarint, not in TLOCKSE1, ordered by index, each
@@ -59,7 +60,7 @@ const flushBytes = 64 << 10
 //	     index    uvarint, of its first use
 //	     time     varint
 //	     command  16 bytes, the beginning of its SHA-256
-//	     failed and what follows, as above
+//	     claims and what follows, as above
 //	   access    from TLOCKSE3 on: access.State.Parts, each a uvarint length and the bytes
 //	   directory only in TLOCKSE4, TLOCKSE6 and TLOCKSE8: directory.Directory.Parts, likewise
 //	   commands  from TLOCKSE7 on: uvarint length, and a core.CommandList in JSON
@@ -74,7 +75,8 @@ func (m *Machine) Snapshot() (core.Snapshot, error) {
 	}
 	keys := slices.Clip(m.keys.queue)
 	return &snapshot{
-		m.table.freeze(), keys, m.Access(), m.Directory(), m.standing, m.Commands(), inner,
+		sessions: m.table.freeze(), keys: keys, access: m.Access(), machines: m.Directory(),
+		standing: m.standing, commands: m.Commands(), Snapshot: inner,
 	}, nil
 }
 
@@ -87,6 +89,8 @@ type snapshot struct {
 	standing standing
 	commands *core.CommandList
 	core.Snapshot
+
+	omitsClaims bool // see WithoutClaims
 }
 
 // Inner returns the snapshot of the inner machine, which is released with this one.
@@ -173,7 +177,7 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 		buf = s.sessions[i].append(buf)
 		for k := range s.sessions[i].replies {
 			r := &s.sessions[i].replies[k]
-			buf = binary.AppendUvarint(buf, r.sequence)
+			buf = s.appendClaims(binary.AppendUvarint(buf, r.sequence), r.claims)
 			if err := addResult(&r.result); err != nil {
 				return written, err
 			}
@@ -183,7 +187,7 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 		buf = binary.AppendUvarint(buf, uint64(len(s.keys)))
 	}
 	for _, k := range s.keys {
-		buf = k.append(buf)
+		buf = s.appendClaims(k.append(buf), k.claims)
 		if err := addResult(&k.result); err != nil {
 			return written, err
 		}
@@ -318,12 +322,12 @@ func (d *decoder) sessions() table {
 func (d *decoder) replies(t *table, s *session) {
 	last := s.done
 	for n := d.uvarint(MaxWindow); n > 0 && d.err == nil; n-- {
-		r := reply{sequence: d.uvarint(MaxNumber), result: d.result()}
+		r := reply{sequence: d.uvarint(MaxNumber), claims: d.claims(), result: d.result()}
 		if r.sequence <= last || r.sequence > s.done+MaxWindow {
 			d.fail("reply %d of session %d is out of order", r.sequence, s.id)
 		}
 		last = r.sequence
-		r.digest = replyDigest(s.id, r.sequence, &r.result)
+		r.digest = r.sum(s)
 		t.large.count(&r.result, 1)
 		t.bytes += r.size()
 		t.digest ^= r.digest
@@ -353,7 +357,7 @@ func (d *decoder) keys(t *keyTable) {
 		k.name.Key = string(d.lengthPrefixed(core.MaxKeyLength))
 		k.index, k.time = core.Index(d.uvarint(MaxNumber)), d.varint()
 		copy(k.command[:], d.bytes(len(k.command)))
-		k.result = d.result()
+		k.claims, k.result = d.claims(), d.result()
 		earlier := t.byName[k.name]
 		if k.index <= last || earlier != nil && !d.hasUsers && !earlier.hasWaited() {
 			d.fail("key %q is out of order", k.name.Key)

@@ -63,8 +63,9 @@ type reply struct {
 	sequence uint64
 	pending  bool  // the command is staged and has no result yet
 	staged   int32 // while pending, its index in largeResults
+	claims   claimsHash
 	result   core.Result
-	digest   uint64 // of session, sequence and result
+	digest   uint64 // of session, sequence, claims and result
 }
 
 func newTable() table { return table{byID: map[uint64]*session{}} }
@@ -161,7 +162,8 @@ func (t *table) setResult(s *session, sequence uint64, result core.Result) {
 	r := &s.replies[i]
 	t.bytes -= r.size()
 	t.large.count(&result, 1)
-	r.pending, r.result, r.digest = false, result, replyDigest(s.id, sequence, &result)
+	r.pending, r.result = false, result
+	r.digest = r.sum(s)
 	t.bytes += r.size()
 	t.digest ^= r.digest
 }
@@ -225,6 +227,10 @@ func (s *session) digest() uint64 {
 }
 
 func (r *reply) size() int { return resultSize(&r.result) }
+
+func (r *reply) sum(of *session) uint64 {
+	return replyDigest(of.id^uint64(r.claims), r.sequence, &r.result)
+}
 
 // resultSize returns the size of a recorded result.
 func resultSize(r *core.Result) int {

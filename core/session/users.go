@@ -11,8 +11,9 @@ import (
 
 // sender is the user who sent an entry. The zero value is anonymous.
 type sender struct {
-	user string
-	born core.Index // see access.Stamp
+	user   string
+	born   core.Index // see access.Stamp
+	claims claimsHash
 }
 
 // maxOwner bounds the result of sender.owner, in bytes.
@@ -80,7 +81,7 @@ func (m *Machine) applyStamped(dst []core.Result, e core.Entry) ([]core.Result, 
 		m.record(policy, stamp, &e, nil)
 		return append(dst, core.Result{}), nil
 	}
-	dst, err := m.applyAs(dst, &e, sender{stamp.User, stamp.Born})
+	dst, err := m.applyAs(dst, &e, sender{stamp.User, stamp.Born, m.hashClaims(stamp.Claims)})
 	if n := len(m.staged); err != nil || n == 0 || m.staged[n-1].Index != e.Index {
 		return dst, err // a command that is sent again is recorded once
 	}

@@ -75,8 +75,14 @@ func (n *issuingNode) token(claim string, value any) string {
 
 // request sends "METHOD /path" with pairs of a header and its value.
 func (n *issuingNode) request(address, route string, header ...string) *http.Response {
+	return n.send(address, route, "", header...)
+}
+
+// send is request with a body.
+func (n *issuingNode) send(address, route, body string, header ...string) *http.Response {
 	method, path, _ := strings.Cut(route, " ")
-	r := must(http.NewRequestWithContext(n.t.Context(), method, "https://"+address+path, nil))
+	r := must(http.NewRequestWithContext(n.t.Context(), method, "https://"+address+path,
+		strings.NewReader(body)))
 	r.Header.Set("Raft-Timeout", "1m")
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
@@ -115,7 +121,8 @@ func TestEndUsersHaveTheirOwnNamesClaimsAndKeys(t *testing.T) {
 				wantBody(t, n.request(address, "POST /v1/commands/visit", bearer(token, key...)...),
 					fmt.Sprint(me, " ", count))
 			}
-			again := bearer(n.issuer.Token(n.key, map[string]any{"sub": subject}), api.KeyName, address)
+			renewed := n.issuer.Token(n.key, map[string]any{"sub": subject, "tenant": "acme"})
+			again := bearer(renewed, api.KeyName, address)
 			wantBody(t, n.request(address, "POST /v1/commands/visit", again...), fmt.Sprint(me, " ", count))
 		}
 		count++

@@ -57,7 +57,7 @@ var service = []Mutant{
 		New: "",
 	}, {
 		Name: "a command loses its user", File: "core/session/users.go",
-		Old: "m.applyAs(dst, &e, sender{stamp.User, stamp.Born})",
+		Old: "m.applyAs(dst, &e, sender{stamp.User, stamp.Born, m.hashClaims(stamp.Claims)})",
 		New: "m.applyAs(dst, &e, sender{})",
 	}, {
 		Name: "a new user gets the sessions and keys of a removed one", File: "core/access/policy.go",

@@ -23,6 +23,14 @@ var web = []Mutant{
 		New:  "hasSuffix &&",
 		Test: "TestClaimOpensOnlyItsMachine", Package: "core/access",
 	}, {
+		Name: "a key returns the result of another tenant", File: "core/session/keys.go",
+		Old: "k.claims.conflictsWith(from.claims)", New: "false",
+		Test: "TestResultIsReturnedOnlyForItsClaims", Package: "core/session",
+	}, {
+		Name: "a session returns the result of another tenant", File: "core/session/machine.go",
+		Old: "s.replies[i].claims.conflictsWith(from.claims)", New: "false",
+		Test: "TestResultIsReturnedOnlyForItsClaims", Package: "core/session",
+	}, {
 		Name: "the status has the error of a service", File: "plugins/internal/outbox/service.go",
 		Old:   "errors.New(neterr.Reason(err))",
 		New:   "errors.New(neterr.Reason(err) + err.Error())",

@@ -30,6 +30,8 @@ const (
 	undoFormat = 8
 	// commandsFormat is the first version whose readers know a state with enabled commands.
 	commandsFormat = 10
+	// claimsFormat is the first version whose readers know results with claims.
+	claimsFormat = 10
 )
 
 // codeBackup is the code of the failure that ends a backup. The client can begin another.
@@ -217,6 +219,7 @@ type bounded interface {
 	WithoutBound() core.Snapshot
 	WithoutUndo() core.Snapshot
 	WithoutCommands() core.Snapshot
+	WithoutClaims() core.Snapshot
 }
 
 // Save writes the current state of a group. format is the newest version that the reader knows.
@@ -246,6 +249,9 @@ func (b *Backups) Save(to io.Writer, g core.GroupID, format int) error {
 	}
 	if s, ok := snapshot.(bounded); ok && format < commandsFormat {
 		snapshot = s.WithoutCommands()
+	}
+	if s, ok := snapshot.(bounded); ok && format < claimsFormat {
+		snapshot = s.WithoutClaims()
 	}
 	if format >= 2 && status.History != nil {
 		m.History = *status.History

@@ -1,0 +1,73 @@
+package session
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// A script may tell tenants apart by the claims of an end user, and one end user may belong to
+// several tenants. So a key or a session records the claims with each result, and rejects a
+// repetition that has other claims. The session itself has no claims, because clients use one
+// session for all tokens of a user.
+//
+// The rejection does not show that the command is unapplied: a token also has other claims after an
+// operator has changed which claims its issuer passes on.
+
+// otherClaimsMessage is the message of CodeKeyReused and CodeExpired for other claims.
+const otherClaimsMessage = "the idempotency key or seq was first used with other claims in the " +
+	"token, such as another tenant; that command may have been applied"
+
+// claimsFollow begins a claimsHash in a snapshot. It differs from the first byte of every result.
+const claimsFollow = 2
+
+// claimsHash identifies the claims of a stamp, whose JSON has sorted members. It is zero if the
+// stamp has no claims, and below core.LevelResultClaims.
+type claimsHash uint64
+
+// IsForOtherClaims reports whether a failure rejects a command because its key was first used with
+// other claims. An earlier copy of the command may have been applied.
+func IsForOtherClaims(f *core.Failure) bool {
+	return f.Code == CodeKeyReused && f.Message == otherClaimsMessage
+}
+
+func (m *Machine) hashClaims(claims string) claimsHash {
+	if claims == "" || !m.recordsClaims {
+		return 0
+	}
+	sum := hashOf([]byte(claims))
+	return claimsHash(max(1, binary.BigEndian.Uint64(sum[:])))
+}
+
+// conflictsWith reports whether both hashes stand for claims, and those claims differ.
+func (h claimsHash) conflictsWith(other claimsHash) bool {
+	return h != 0 && other != 0 && h != other
+}
+
+// WithoutClaims is WithoutBound for the claims of results, which versions before
+// core.LevelResultClaims cannot read.
+func (s *snapshot) WithoutClaims() core.Snapshot {
+	rest := *s
+	rest.omitsClaims = true
+	return &rest
+}
+
+// appendClaims appends the claims that precede a result in a snapshot, if there are any.
+func (s *snapshot) appendClaims(dst []byte, h claimsHash) []byte {
+	if h == 0 || s.omitsClaims {
+		return dst
+	}
+	return binary.AppendUvarint(append(dst, claimsFollow), uint64(h))
+}
+
+// claims reads what appendClaims has written.
+func (d *decoder) claims() claimsHash {
+	next, err := d.in.Peek(1)
+	d.setErr(err)
+	if d.err != nil || next[0] != claimsFollow {
+		return 0
+	}
+	d.bytes(1)
+	return claimsHash(d.uvarint(math.MaxUint64))
+}
