@@ -28,6 +28,7 @@ func must[T any](v T, err error) T {
 // without a role, and the user front, who is an admin and a gateway.
 type guardedNode struct {
 	*Node
+	config    Config
 	t         *testing.T
 	authority *securetest.Authority
 	tls       secure.API
@@ -40,7 +41,7 @@ func startGuardedWith(t *testing.T, c Config) *guardedNode {
 	n := &guardedNode{t: t, authority: must(securetest.New(t.TempDir())), tokens: map[string]string{}}
 	n.tls.Files = must(n.authority.Server(1))
 	c.ID, c.Dir, c.Listen, c.APIListen, c.APITLS = 1, t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", n.tls
-	n.Node = must(Start(t.Context(), c))
+	n.Node, n.config = must(Start(t.Context(), c)), c
 	t.Cleanup(func() { _ = n.Close() })
 	n.add("none")
 	n.add("front", access.Grant{Role: access.Admin}, access.Grant{Role: access.Gateway})

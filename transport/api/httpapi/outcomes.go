@@ -56,7 +56,7 @@ func failureOf(err error) *core.Failure {
 func (r *result) isRecorded(l *line) bool {
 	f := failureOf(r.err)
 	switch {
-	case f == nil || r.index == 0 || unrecorded[f.Code]:
+	case f == nil || r.index == 0 || unrecorded[f.Code] || session.IsForOtherClaims(f):
 		return false
 	case l.options.Key != "": // these leave the key free
 		return f.Code != core.CodeDiskFull && f.Code != core.CodeMemoryFull
