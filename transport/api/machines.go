@@ -180,18 +180,31 @@ func (ms *Machines) Default() *Machine { return ms.first }
 // Use returns the machine of a name for the client of ctx, until its Release. Errors are those of
 // OnMachine, and core.ErrBusy if too many machines are in use.
 func (ms *Machines) Use(ctx context.Context, name string) (*Machine, error) {
+	m, err := ms.Find(ctx, name)
+	if err != nil {
+		return nil, ms.Refusal(ctx, name, err)
+	}
+	return m, nil
+}
+
+// Find is Use for a request of several clients. Each may only see the Refusal for its error.
+func (ms *Machines) Find(ctx context.Context, name string) (*Machine, error) {
 	if IsDefault(name) {
 		return ms.first, nil
 	}
-	view, err := OnMachine(ctx, ms.host, ms.first.Guard, name)
+	view, err := OnMachine(ctx, ms.host, nil, name)
 	if err != nil {
 		return nil, err
 	}
-	m, err := ms.use(name, view)
-	if err != nil {
-		return nil, unlessStranger(ctx, ms.first.Guard, name, err)
+	return ms.use(name, view)
+}
+
+// Refusal returns what the client of ctx may learn of an error of Find.
+func (ms *Machines) Refusal(ctx context.Context, name string, err error) error {
+	if directory.CheckName(name) != nil { // no machine can have the name
+		return err
 	}
-	return m, nil
+	return unlessStranger(ctx, ms.first.Guard, name, err)
 }
 
 // Close ends all streams. After it no goroutine of ms runs. Other requests are still served.

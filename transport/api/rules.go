@@ -29,6 +29,7 @@ var Rules = map[string]Rule{
 	"GET /v1/queries/{name}":         deferred(access.Query, ""),
 	"POST /v1/queries/{name}":        deferred(access.Query, ""),
 	"POST /v1/batch":                 deferred(access.Command, ""),
+	"POST /v1/batches":               deferred(access.Command, ""),
 	"POST /v1/sessions":              deferred(access.Cluster, access.Session),
 	"DELETE /v1/sessions/{session}":  deferred(access.Cluster, access.Session),
 	"POST /v1/streams":               operation(access.Describe), // and that of each stream

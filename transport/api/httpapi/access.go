@@ -30,6 +30,12 @@ type connKey struct{}
 // guarded puts the credentials into the context of the request, and handles it by the rule of the
 // route.
 func (r route) guarded(x *exchange) error {
+	if r.pattern == batchPattern || r.pattern == sharedPattern {
+		x.w.Header()["Raft-Batches"] = takesBatches
+	}
+	if r.pattern == sharedPattern { // only the tokens in its body count
+		return r.handle(x)
+	}
 	header := x.request.Header["Authorization"]
 	if len(header) == 0 && r.isStream(x) {
 		header = x.headerOfCookie()
@@ -57,9 +63,14 @@ func (x *exchange) actFor(from *core.Credentials) error {
 	}
 	from.Address = x.request.RemoteAddr
 	x.request = x.request.WithContext(core.WithCredentials(x.request.Context(), from))
-	link, _ := x.request.Context().Value(connKey{}).(net.Conn)
-	socket.Claim(link, from)
+	socket.Claim(x.link(), from)
 	return x.hold.ChargeTo(from)
+}
+
+// link returns the connection of the request, or nil.
+func (x *exchange) link() net.Conn {
+	link, _ := x.request.Context().Value(connKey{}).(net.Conn)
+	return link
 }
 
 // isStream reports whether a request is for a stream. Such a request changes nothing.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/internal/replies"
 )
 
@@ -19,12 +20,12 @@ const (
 	answerBytes = len(`{"call":1024,"value":,"index":18446744073709551615}` + "\n")
 )
 
-// answers writes the answer to a batch: whole if all lines come before the first flush, and else in
-// parts.
+// answers writes the answer to a batchList: whole if all lines come before the first flush, and
+// else in parts.
 type answers struct {
 	*exchange
-	text    []byte // the lines that wait
-	counted int    // of them, in hold
+	text   []byte // the lines that wait
+	unsent *batch // the first of the batches in whose holds they count
 
 	leader   core.NodeID // of the last call that has needed one
 	hasRight bool        // access control has let a call pass
@@ -43,15 +44,16 @@ func (a *answers) add(r *result, l *line) {
 	if r.index != 0 && l.needsLeader() {
 		a.leader = r.leader
 	}
-	a.hasRight = a.hasRight || r.index != 0 || !core.IsDenied(r.err)
+	hasPassed := !r.isUnstarted && !core.IsDenied(r.err)
+	a.hasRight = a.hasRight || r.index != 0 || hasPassed
 	if r.err == nil {
 		r.err = a.addValue(r, l)
 	}
 	if r.err != nil {
 		before := len(a.text)
 		a.text = r.appendFailure(a.text, l)
-		a.counted += len(a.text) - before
-		a.hold.Set(a.hold.Bytes() + len(a.text) - before)
+		l.batch.hold.Set(l.batch.hold.Bytes() + len(a.text) - before)
+		a.charge(l.batch, len(a.text)-before)
 	}
 	if r.index != 0 {
 		a.text = appendNumber(a.text, "index", uint64(r.index))
@@ -59,6 +61,9 @@ func (a *answers) add(r *result, l *line) {
 	a.text = append(a.text, "}\n"...)
 	if f := failureOf(r.err); f != nil && f.Code == core.CodeUnauthenticated {
 		a.stranger = f
+		if r.index == 0 {
+			l.batch.disown()
+		}
 	} else {
 		a.hasUser = true
 	}
@@ -74,10 +79,10 @@ func (a *answers) addValue(r *result, l *line) error {
 		kind = core.RequestCommand
 	}
 	if size > freeBytes {
-		if err := replies.Allocate(&a.hold, kind, size, len(r.value), size); err != nil {
+		if err := replies.Allocate(&l.batch.hold, kind, size, len(r.value), size); err != nil {
 			return err
 		}
-		a.counted += size
+		a.charge(l.batch, size)
 	}
 	a.text = slices.Grow(a.text, size)
 	text, err := jsonvalue.Append(append(a.text, `,"value":`...), r.value)
@@ -85,6 +90,14 @@ func (a *answers) addValue(r *result, l *line) error {
 		a.text = text
 	}
 	return err
+}
+
+// charge notes that the hold of a batch counts n more bytes until the next flush.
+func (a *answers) charge(b *batch, n int) {
+	if b.unsentBytes == 0 {
+		b.nextUnsent, a.unsent = a.unsent, b
+	}
+	b.unsentBytes += n
 }
 
 // setHeaders sets the headers that depend on the first answers.
@@ -95,8 +108,12 @@ func (a *answers) setHeaders() {
 	}
 }
 
-// isWaiting reports whether flush would send something.
-func (a *answers) isWaiting() bool { return len(a.text) > 0 && a.hasUser }
+// isWaiting reports whether flush would send something. The refusals in a shared request wait for a
+// call that may learn the history of a named machine, or the header would be missing for all.
+func (a *answers) isWaiting() bool {
+	awaitsRight := a.isShared && !a.hasRight && !api.IsDefault(a.named())
+	return len(a.text) > 0 && a.hasUser && !awaitsRight
+}
 
 // flush sends the lines that wait.
 func (a *answers) flush() {
@@ -109,8 +126,11 @@ func (a *answers) flush() {
 		a.beginParts(linesType)
 	}
 	a.hasFailed = a.hasFailed || a.sendParts(a.text) != nil
-	a.hold.Set(a.hold.Bytes() - a.counted)
-	a.text, a.counted = nil, 0
+	for b := a.unsent; b != nil; b = b.nextUnsent {
+		b.hold.Set(b.hold.Bytes() - b.unsentBytes)
+		b.unsentBytes = 0
+	}
+	a.text, a.unsent = nil, nil
 }
 
 // finish sends the last lines, or returns the error for the whole request.
@@ -120,6 +140,9 @@ func (a *answers) finish() error {
 		return a.stranger
 	case a.hasBegun:
 		a.flush()
+	case a.isShared: // the batches count the text
+		a.setHeaders()
+		a.writeAs(http.StatusOK, linesType, a.text)
 	default:
 		a.setHeaders()
 		a.sendAs(http.StatusOK, linesType, a.text)

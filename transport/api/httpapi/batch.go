@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
@@ -18,27 +16,27 @@ import (
 
 const batchPattern = "POST /v1/batch"
 
-// lingerTime is how long the answer to a call waits for those of the other calls of its batch.
-const lingerTime = 10 * time.Millisecond
-
-// batch is a request with many calls. Each is a request of its own for the service, which checks
-// its rights and counts it as it does any other.
+// batch is the calls of one user in one session. Each is a request of its own for the service,
+// which checks its rights and counts it as it does any other.
 //
 // The usual calls are submitted together, and need neither a goroutine nor a timer. A call that
 // takes more than one such request is carried out alone: on a goroutine, by the code of the routes
 // for single calls.
 type batch struct {
-	*exchange
-	lines    []line
-	header   session.Header // of its commands, without Sequence; zero: it has no session
-	expired  *core.Failure  // for its commands, if the session is of another history
-	deadline time.Time
-	ctx      context.Context // ends with the handler
-	running  sync.WaitGroup  // the calls that are carried out alone
-	inbox    inbox
-	answers  answers
+	*exchange // has the credentials of the user, and counts the lines and the answers
+	list      *batchList
+	head      *line  // names the session or the token; nil: there is none
+	lines     []line // the calls, which are a part of list.lines
+	first     int    // the number of the first call in the request
 
+	header    session.Header    // of its commands, without Sequence; zero: it has no session
+	expired   *core.Failure     // for its commands, if the session is of another history
 	described *core.Description // nil: no call has needed it, or it is not available
+
+	results     core.Hold // guarded by the inbox
+	unsentBytes int       // of its answers, in hold
+	nextUnsent  *batch    // see answers.unsent
+	takenBytes  int       // of its lines, if takeLines has counted them in hold
 }
 
 // batch carries out the calls on the lines of the body, and answers each on a line.
@@ -50,22 +48,21 @@ func (x *exchange) batch() error {
 	if err != nil {
 		return x.declineAll(lines, err)
 	}
-	ctx, cancel := context.WithCancel(x.request.Context())
-	b := &batch{exchange: x, lines: lines, ctx: ctx, answers: answers{exchange: x}}
-	b.deadline = time.Now().Add(cmp.Or(x.options.Timeout, api.DefaultTimeout))
-	defer b.inbox.close()
-	defer b.running.Wait()
-	defer cancel()
+	list := x.newBatchList()
+	defer list.close()
+	b := list.only(lines)
+	if err := b.checkLines(); err != nil {
+		return x.declineAll(lines, err)
+	}
 	if err := b.readSession(); err != nil {
 		return x.declineAll(lines, err)
 	}
 	if err := b.dropForeignIndexes(); err != nil {
 		return err
 	}
-	b.inbox.open(len(b.lines), x.hold.Sibling())
-	b.answers.text = make([]byte, 0, (len(b.lines)+1)*answerBytes)
-	b.submit()
-	return b.answerAll()
+	list.open()
+	list.submit(b.start(make([]core.Request, 0, len(b.lines))))
+	return list.answerAll()
 }
 
 // declineAll answers each call of a batch that was not started, if the reason is a missing right.
@@ -76,8 +73,9 @@ func (x *exchange) declineAll(lines []line, reason error) error {
 	if !isForbidden(reason) || len(calls) == 0 {
 		return reason
 	}
-	a := answers{exchange: x}
+	a, b := answers{exchange: x}, &batch{exchange: x}
 	for i := range calls {
+		calls[i].batch = b
 		a.add(&result{call: i, err: reason}, &calls[i])
 	}
 	return a.finish()
@@ -85,19 +83,15 @@ func (x *exchange) declineAll(lines []line, reason error) error {
 
 func isForbidden(err error) bool { return errors.Is(err, &core.Failure{Code: core.CodeForbidden}) }
 
-// readSession takes the line that names the session from the others.
-func (b *batch) readSession() error {
-	first := b.lines[0]
-	if first.kind == sessionLine {
-		b.lines = b.lines[1:]
-	}
+// checkLines refuses a batch whose lines do not fit together.
+func (b *batch) checkLines() error {
 	for i := range b.lines {
 		switch l := &b.lines[i]; {
 		case l.kind == sessionLine:
 			return api.Malformed("only the first line can name a session")
-		case l.number != 0 && first.kind != sessionLine:
+		case l.number != 0 && !b.hasSession():
 			return api.Malformed("a command has a seq, but the first line names no session: %v",
-				cmp.Or(first.err, errors.New(`it must be {"session":…,"done":…}`)))
+				cmp.Or(cmp.Or(b.head, &b.lines[0]).err, errors.New(`it must be {"session":…,"done":…}`)))
 		}
 	}
 	switch {
@@ -105,9 +99,18 @@ func (b *batch) readSession() error {
 		return api.Malformed("the batch has no call")
 	case len(b.lines) > maxLines:
 		return errManyLines
-	case first.kind != sessionLine:
+	}
+	return nil
+}
+
+func (b *batch) hasSession() bool { return b.head != nil && b.head.name != "" }
+
+// readSession puts the commands into the session of the first line, if that names one.
+func (b *batch) readSession() error {
+	if !b.hasSession() {
 		return nil
 	}
+	first := b.head
 	if first.isOrdered {
 		if err := b.chain(first.after); err != nil {
 			return err
@@ -118,13 +121,23 @@ func (b *batch) readSession() error {
 	if err != nil || s.history == b.history() {
 		return err
 	}
-	ctx, cancel := context.WithDeadline(b.ctx, b.deadline)
+	ctx, cancel := b.limited()
 	defer cancel()
 	isHere, err := b.isInHistory(ctx, s)
 	if err == nil && !isHere {
 		b.expired, err = b.expiredByHistory(ctx)
 	}
 	return err
+}
+
+// context returns a context with the credentials of the batch, which ends with the handler.
+func (b *batch) context() context.Context {
+	return core.WithCredentials(b.list.ctx, core.CredentialsOf(b.request.Context()))
+}
+
+// limited is context with the deadline of the calls.
+func (b *batch) limited() (context.Context, context.CancelFunc) {
+	return context.WithDeadline(b.context(), b.list.deadline)
 }
 
 // chain makes each command with a seq follow the one before it, and the first follow after. The
@@ -155,28 +168,25 @@ func (b *batch) formOf(l *line) commandForm {
 	return f
 }
 
-// submit starts all calls.
-func (b *batch) submit() {
-	requests, from := make([]core.Request, 0, len(b.lines)), core.CredentialsOf(b.ctx)
+// start appends the requests of the usual calls, for batchList.submit, and starts the other calls.
+func (b *batch) start(requests []core.Request) []core.Request {
+	in, from := &b.list.inbox, core.CredentialsOf(b.request.Context())
 	for i := range b.lines {
-		l := &b.lines[i]
+		l, call := &b.lines[i], b.first+i
 		if l.number != 0 && b.expired != nil {
-			b.inbox.put(result{call: i, err: b.expired})
+			in.put(result{call: call, err: b.expired})
 			continue
 		}
 		r, ok := b.requestOf(l)
 		if !ok {
-			b.startAlone(i, nil)
+			b.startAlone(call, nil)
 			continue
 		}
-		r.Token, r.Caller, r.Credentials, r.Trace = uint64(i), &b.inbox, from, l.options.Trace
-		r.Deadline = b.deadline.UnixNano()
-		b.inbox.expect(&r)
+		r.Token, r.Caller, r.Credentials, r.Trace = uint64(call), in, from, l.options.Trace
+		r.Deadline = b.list.deadline.UnixNano()
 		requests = append(requests, r)
 	}
-	if len(requests) > 0 {
-		b.machine.Service.Submit(requests)
-	}
+	return requests
 }
 
 // requestOf returns the first request for a line, unless the call has to be carried out alone.
@@ -206,7 +216,7 @@ func (b *batch) encode(l *line) ([]byte, bool) {
 		return l.args.inOrder(l.name), true
 	}
 	if b.described == nil {
-		ctx, cancel := context.WithDeadline(b.ctx, b.deadline)
+		ctx, cancel := context.WithDeadline(b.request.Context(), b.list.deadline)
 		defer cancel()
 		d, _ := api.Describe(ctx, b.machine.Service) // without one, each call gets the error by itself
 		b.described = &d
@@ -219,56 +229,8 @@ func (b *batch) encode(l *line) ([]byte, bool) {
 	return bound.request(), true
 }
 
-// answerAll writes the answers as they come, until all calls have one or the client has left.
-func (b *batch) answerAll() error {
-	timer := time.NewTimer(time.Until(b.deadline))
-	defer timer.Stop()
-	isLingering := false // the timer is set for the answers that wait, not for the deadline
-	for left := len(b.lines); ; {
-		select {
-		case <-b.inbox.filled:
-		case now := <-timer.C:
-			isLingering = false
-			b.answers.flush()
-			if now.Before(b.deadline) {
-				timer.Reset(time.Until(b.deadline))
-			} else {
-				b.inbox.expire()
-			}
-		case <-b.ctx.Done():
-			return b.answers.abort()
-		}
-		left -= b.answerSome()
-		switch {
-		case left == 0:
-			return b.answers.finish()
-		case b.answers.hasFailed:
-			return nil
-		case !isLingering && b.answers.isWaiting():
-			isLingering = true
-			timer.Reset(lingerTime)
-		}
-	}
-}
-
-// answerSome handles the results that have come, and returns how many were final.
-func (b *batch) answerSome() (n int) {
-	results := b.inbox.take()
-	for i := range results {
-		if r := &results[i]; r.isFinal || b.isFinal(r) {
-			b.answers.add(r, &b.lines[r.call])
-			n++
-		} else {
-			b.startAlone(r.call, new(*r))
-		}
-	}
-	b.inbox.release(results)
-	return n
-}
-
 // isFinal reports whether the result of the first request of a call is its answer.
-func (b *batch) isFinal(r *result) bool {
-	l := &b.lines[r.call]
+func (b *batch) isFinal(r *result, l *line) bool {
 	switch {
 	case r.err == nil:
 		return true
@@ -292,28 +254,28 @@ func isToRepeat(r *result, l *line) bool {
 
 // startAlone carries out a call on a goroutine. first is the result of its first request, or nil.
 func (b *batch) startAlone(call int, first *result) {
-	l, ctx := &b.lines[call], b.ctx
+	l, ctx := &b.list.lines[call], b.context()
 	x := b.branch(ctx, l.options)
 	if err := x.hold.Take(streamBytes, 0); err != nil {
 		r := *cmp.Or(first, &result{call: call, err: err})
 		if first != nil && isToRepeat(first, l) {
 			r.index, r.err = 0, err
 		}
-		r.isFinal = true
-		b.inbox.put(r)
+		r.isFinal, r.isUnstarted = true, first == nil
+		b.list.inbox.put(r)
 		return
 	}
-	b.running.Go(func() { // ends with b.ctx
+	b.list.running.Go(func() { // ends with ctx
 		defer x.hold.Release()
 		if l.kind != awaitLine {
-			limited, cancel := context.WithDeadline(ctx, b.deadline)
+			limited, cancel := context.WithDeadline(ctx, b.list.deadline)
 			defer cancel()
 			x.request = x.request.WithContext(limited)
 		}
 		x.form = b.formOf(l)
 		r := x.doAlone(l, first)
 		r.call, r.isFinal = call, true
-		b.inbox.put(r)
+		b.list.inbox.put(r)
 	})
 }
 

@@ -16,7 +16,9 @@ import (
 // firstBytes is the first size of the buffer for a body, unless the body is known to be shorter.
 const firstBytes = 2 << 10
 
-var errLargeBody = fmt.Errorf("%w: a body has at most %d bytes", core.ErrTooLarge, api.MaxBodyBytes)
+func errLargeBody(limit int) error {
+	return fmt.Errorf("%w: a body has at most %d bytes", core.ErrTooLarge, limit)
+}
 
 // body reads the whole body, and counts it in the budget.
 func (x *exchange) body() ([]byte, error) {
@@ -42,12 +44,16 @@ func (x *exchange) body() ([]byte, error) {
 // readBody reads into a buffer that grows with the bytes that have arrived, not with the length
 // that the client claims.
 func (x *exchange) readBody() (data []byte, err error) {
-	claimed, most := x.request.ContentLength, api.MaxBodyBytes
+	limit := api.MaxBodyBytes
+	if x.isShared {
+		limit = maxSharedBytes
+	}
+	claimed, most := x.request.ContentLength, limit
 	switch {
 	case claimed == 0:
 		return nil, nil
-	case claimed > api.MaxBodyBytes:
-		return nil, errLargeBody
+	case claimed > int64(limit):
+		return nil, errLargeBody(limit)
 	case claimed > 0:
 		most = int(claimed)
 	}
@@ -72,7 +78,7 @@ func (x *exchange) readBody() (data []byte, err error) {
 	}
 	switch {
 	case len(data) > most:
-		return nil, errLargeBody
+		return nil, errLargeBody(limit)
 	case err == io.EOF:
 		return data, nil
 	}

@@ -41,6 +41,7 @@ type exchange struct {
 
 	hold      core.Hold // counted in Node.Budget
 	hasUnread bool      // the body was refused before it was fully read
+	isShared  bool      // the request has batches of several users, which have their own holds
 	isHurried bool      // the body's deadline is api.SlowTime
 }
 
@@ -102,7 +103,8 @@ func (x *exchange) admit() error {
 // patience returns the time for the next part of a body or an answer: the usual one, or less for a
 // request that holds memory while that is short.
 func (x *exchange) patience(usual time.Duration) time.Duration {
-	if x.hold.Bytes() > 2*streamBytes && x.hold.Budget.IsShort() {
+	holdsMuch := x.isShared || x.hold.Bytes() > 2*streamBytes
+	if holdsMuch && x.hold.Budget.IsShort() {
 		return api.SlowTime
 	}
 	return usual
@@ -196,6 +198,11 @@ func (x *exchange) sendDocument(contentType string, body []byte) error {
 // sendAs writes a whole answer. An error of writing ends the connection by itself.
 func (x *exchange) sendAs(status int, contentType string, body []byte) {
 	x.hold.Set(min(x.hold.Bytes(), 2*streamBytes) + cap(body)) // arguments and reply are garbage
+	x.writeAs(status, contentType, body)
+}
+
+// writeAs is sendAs for a body that is counted.
+func (x *exchange) writeAs(status int, contentType string, body []byte) {
 	header := x.w.Header()
 	header.Set("Content-Type", contentType)
 	header.Set("Content-Length", strconv.Itoa(len(body)))

@@ -28,7 +28,7 @@ var headers = []struct {
 	{"Raft-Key-Age", pageSends}, {"Raft-Key-Since", pageSends},
 	{"Raft-History", pageSends | pageReads}, {"Raft-Continues", pageReads},
 	{"Raft-Earlier", pageReads}, {"Raft-Machine-History", pageSends | pageReads},
-	{"Raft-Node", pageReads}, {"Raft-Leader", pageReads},
+	{"Raft-Node", pageReads}, {"Raft-Leader", pageReads}, {"Raft-Batches", pageReads},
 	{api.TraceName, pageSends},
 	{"Tracestate", pageSends}, {"Baggage", pageSends}, // tracing libraries send them with it
 

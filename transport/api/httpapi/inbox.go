@@ -12,21 +12,22 @@ import (
 
 var errNoAnswer = fmt.Errorf("%w: no answer in time", core.ErrUnknownOutcome)
 
-// inbox collects the results of the calls of a batch for its handler. It is the core.Leaver of
+// inbox collects the results of the calls of a batchList for its handler. It is the core.Leaver of
 // their requests, whose tokens are the numbers of the calls.
 //
 // Invariants, under mu:
-//  1. held counts the values of results, and those that the handler has taken and not released.
+//  1. The value of a result counts in batch.results until the handler has released it.
 //  2. A request that is expected gives one result: its reply, or an error from expire.
 //  3. After expire, the budget counts the data of the requests that the service still has.
 type inbox struct {
 	filled  chan struct{} // has an element if results may have some
 	hasLeft atomic.Bool   // expire was called; it changes under mu
+	lines   []line        // by call; only their batches are read
+	budget  *core.Budget
 
 	mu             sync.Mutex
 	expected       []expectation // by call
 	results, spare []result
-	held           core.Hold
 }
 
 // expectation is a request that the service has not answered.
@@ -35,14 +36,30 @@ type expectation struct {
 	bytes int
 }
 
-// open prepares for n calls.
-func (in *inbox) open(n int, h core.Hold) {
-	in.filled, in.held = make(chan struct{}, 1), h
-	in.expected, in.results = make([]expectation, n), make([]result, 0, n)
+// open prepares for the calls of some lines.
+func (in *inbox) open(lines []line, budget *core.Budget) {
+	in.filled, in.lines, in.budget = make(chan struct{}, 1), lines, budget
+	in.expected, in.results = make([]expectation, len(lines)), make([]result, 0, len(lines))
 }
 
-// expect announces a request. No request of the batch has been submitted yet.
-func (in *inbox) expect(r *core.Request) { in.expected[r.Token] = expectation{r.Kind, len(r.Data)} }
+// expect announces requests, and reports whether they may be submitted. After expire, it ends them.
+func (in *inbox) expect(requests []core.Request) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	isLate := in.hasLeft.Load()
+	for i := range requests {
+		r := &requests[i]
+		if isLate {
+			in.add(unstarted(int(r.Token), context.DeadlineExceeded))
+		} else {
+			in.expected[r.Token] = expectation{r.Kind, len(r.Data)}
+		}
+	}
+	return !isLate
+}
+
+// holdOf returns the Hold for the result of a call. The caller holds mu.
+func (in *inbox) holdOf(call int) *core.Hold { return &in.lines[call].batch.results }
 
 // Replied implements core.Caller.
 func (in *inbox) Replied(token uint64, reply core.Reply) {
@@ -56,13 +73,13 @@ func (in *inbox) Replied(token uint64, reply core.Reply) {
 	e := in.expected[token]
 	in.expected[token] = expectation{}
 	if in.hasLeft.Load() {
-		in.held.Budget.Add(-e.bytes)
+		in.budget.Add(-e.bytes)
 		return
 	}
 	if n := len(r.value); n > api.MaxLargeReplyBytes {
 		r.err = fmt.Errorf("%w: %d bytes, at most %d", api.ErrReplyTooLarge, n, api.MaxLargeReplyBytes)
 	} else if r.err == nil {
-		r.err = api.TakeReply(&in.held, e.kind, n, n)
+		r.err = api.TakeReply(in.holdOf(r.call), e.kind, n, n)
 	}
 	if r.err != nil {
 		r.value = nil
@@ -77,7 +94,8 @@ func (in *inbox) HasLeft(uint64) bool { return in.hasLeft.Load() }
 func (in *inbox) put(r result) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.held.Set(in.held.Bytes() + len(r.value))
+	held := in.holdOf(r.call)
+	held.Set(held.Bytes() + len(r.value))
 	in.add(r)
 }
 
@@ -102,14 +120,13 @@ func (in *inbox) take() []result {
 
 // release frees the results of take.
 func (in *inbox) release(results []result) {
-	n := 0
-	for i := range results {
-		n += len(results[i].value)
-	}
-	clear(results)
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.held.Set(in.held.Bytes() - n)
+	for i := range results {
+		held := in.holdOf(results[i].call)
+		held.Set(held.Bytes() - len(results[i].value))
+	}
+	clear(results)
 	in.spare = results[:0]
 }
 
@@ -128,7 +145,7 @@ func (in *inbox) expire() {
 		if e.kind.IsHarmless() {
 			r.err = context.DeadlineExceeded
 		}
-		in.held.Budget.Add(e.bytes)
+		in.budget.Add(e.bytes)
 		in.add(r)
 	}
 }
@@ -139,5 +156,7 @@ func (in *inbox) close() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.results, in.spare = nil, nil
-	in.held.Release()
+	for call := range in.lines {
+		in.holdOf(call).Release()
+	}
 }

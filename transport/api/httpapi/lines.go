@@ -17,8 +17,8 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// The bodies of /v1/batch and /v1/streams have one JSON object on each line, so that a line which
-// cannot be read fails alone.
+// The bodies of /v1/batch, /v1/batches and /v1/streams have one JSON object on each line, so that a
+// line which cannot be read fails alone.
 
 const (
 	// maxLines bounds the calls of a batch, and the streams of a request.
@@ -33,6 +33,7 @@ type lineKind string
 // The kinds of lines.
 const (
 	sessionLine lineKind = "session"
+	tokenLine   lineKind = "token"
 	commandLine lineKind = "command"
 	queryLine   lineKind = "query"
 	awaitLine   lineKind = "await"
@@ -44,12 +45,14 @@ const (
 // The kinds that each route takes.
 var (
 	batchLines  = []lineKind{commandLine, queryLine, awaitLine, sessionLine}
+	sharedLines = []lineKind{commandLine, queryLine, awaitLine, tokenLine}
 	streamLines = []lineKind{followLine, watchLine, keysLine}
 )
 
 // lineMembers has the other members that each kind of line may have.
 var lineMembers = map[lineKind][]string{
 	sessionLine: {"done", "after"},
+	tokenLine:   {"session", "done", "after"},
 	commandLine: {"args", "seq", "key", "may_wait"},
 	queryLine:   {"args", "read", "max_stale", "at_least"},
 	awaitLine:   {"args", "wait"},
@@ -60,7 +63,7 @@ var lineMembers = map[lineKind][]string{
 
 // line is a line of a body.
 type line struct {
-	kind    lineKind // empty if err is set
+	kind    lineKind // empty if err is set, unless it is tokenLine
 	name    string   // of the function, the topic or the session, or the prefix
 	args    arguments
 	options api.Options // those of the request, and its own
@@ -73,6 +76,7 @@ type line struct {
 	from      string
 	machine   string            // empty: that of the URL
 	client    *core.Credentials // of its token; nil: it has none
+	batch     *batch            // of a call
 	size      int               // of its canonical form
 	err       error             // why the line cannot be read
 }
@@ -93,7 +97,11 @@ func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
 	if n == 0 {
 		return nil, api.Malformed("the body must have a JSON object on each line")
 	}
-	if n > maxLines+1 { // one may name a session
+	heads := 1 // may name a session
+	if x.isShared {
+		heads = maxLines
+	}
+	if n > maxLines+heads {
 		return nil, errManyLines
 	}
 	if err := x.hold.Take(n*lineBytes+len(text), len(text)); err != nil {
@@ -110,10 +118,14 @@ func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
 		}
 		lines = append(lines, line{options: x.options, size: len(data), err: err})
 		free = data[len(data):]
-		if l := &lines[len(lines)-1]; err == nil {
+		l := &lines[len(lines)-1]
+		if err == nil {
 			if l.err = l.read(data, kinds); l.err != nil {
 				l.kind = ""
 			}
+		}
+		if l.err != nil && x.isShared && !l.classify(row) {
+			return nil, api.Malformed("line %d must be an object with either a token or a call", len(lines))
 		}
 	}
 	x.hold.Set(x.hold.Bytes() - cap(text)) // it is garbage
@@ -220,6 +232,9 @@ func (l *line) read(data []byte, kinds []lineKind) error {
 func (l *line) setName(data []byte) error {
 	r := value.NewReader(data)
 	t, _ := r.Next()
+	if l.kind == tokenLine && t.Kind == value.String {
+		return l.setText("token", string(t.Bytes))
+	}
 	l.name = string(t.Bytes)
 	switch {
 	case t.Kind != value.String:
@@ -273,6 +288,12 @@ func (l *line) setText(name, text string) error {
 	switch name {
 	case "from":
 		l.from = text
+		return nil
+	case "session":
+		l.name = text
+		if text == "" {
+			return api.Malformed("session must not be empty")
+		}
 		return nil
 	case "machine":
 		l.machine = text

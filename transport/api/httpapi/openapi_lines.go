@@ -20,11 +20,18 @@ func manyCallsOperation(pattern string) object {
 		}
 	case "DELETE /v1/sessions/{session}":
 		return object{"summary": "Closes a session, and drops its results."}
-	case "POST /v1/batch":
+	case batchPattern, sharedPattern:
 		answer := object{"call": number, "value": object{}, "index": number, "wait_ms": number,
 			"waits": object{"type": "boolean"}, "unapplied_ms": number,
 			"outcome": object{"enum": []string{refused, declined, applied, unknown}}}
 		maps.Copy(answer, failure)
+		if pattern == sharedPattern {
+			operation := linesOperation("Carries out the batches of many users. A line with a token "+
+				"begins a batch. The request has no Authorization header.",
+				sharedLines, linesType, objectSchema(answer, "call"))
+			operation["security"] = []object{{}}
+			return operation
+		}
 		return linesOperation("Carries out the call on each line, and answers each on a line.",
 			batchLines, linesType, objectSchema(answer, "call"))
 	case "POST /v1/streams":
@@ -67,7 +74,7 @@ func memberSchema(name string) object {
 		return object{"type": "integer", "format": "int64"}
 	case "token":
 		return object{"type": "string", "format": "password",
-			"description": "Replaces the credentials of the request for this line."}
+			"description": "The credentials for this stream, or for the batch that this line begins."}
 	case "machine":
 		return object{"type": "string", "description": "The machine of this line, in /v1/streams."}
 	case "may_wait":

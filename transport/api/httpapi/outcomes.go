@@ -41,6 +41,12 @@ type result struct {
 
 	isWithdrawn bool // reserved.Withdraw has taken the place of the command
 	isFinal     bool // nothing is left to try
+	isUnstarted bool // the service has not seen the call, and so has not checked its user
+}
+
+// unstarted returns the result of a call that will not be submitted.
+func unstarted(call int, reason error) result {
+	return result{call: call, err: reason, isFinal: true, isUnstarted: true}
 }
 
 func resultOf(reply core.Reply, err error) result {
@@ -86,6 +92,8 @@ func (r *result) outcome(l *line) string {
 	switch o := outcomeOf(r.err); {
 	case l.err != nil: // every copy has the same text
 		return refused
+	case r.isUnstarted:
+		return declined
 	case o.Carried == api.Yes && l.kind == commandLine:
 		return applied
 	case o.Carried == api.Perhaps || o.Name == session.CodeExpired || o.Name == session.CodeDone:

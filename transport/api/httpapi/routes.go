@@ -20,6 +20,7 @@ func table() []route {
 		{"GET /v1/queries/{name}", (*exchange).query},
 		{"POST /v1/queries/{name}", (*exchange).query},
 		{batchPattern, (*exchange).batch},
+		{sharedPattern, (*exchange).batches},
 		{"POST /v1/sessions", (*exchange).openSession},
 		{"DELETE /v1/sessions/{session}", (*exchange).closeSession},
 		{streamsPattern, (*exchange).streams},

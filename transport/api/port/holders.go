@@ -15,7 +15,7 @@ const fewConns = 4
 const ownersPerAccept, ownersWhenFull = 4, 256
 
 // holder is a user, a token whose owner is not known, or a host for its connections that have sent
-// no credentials.
+// no credentials, or those of several users.
 type holder struct {
 	key   core.Credentials // of a host: only Address
 	conns list.List        // oldest first
@@ -37,13 +37,31 @@ func (c *conn) Claim(from *core.Credentials) {
 	if c.isClaimed.Load() || c.isClaimed.Swap(true) {
 		return
 	}
+	c.countFor(from.Key())
+}
+
+// Share counts the connection for its host from now on. It carries the calls of several users, so
+// it must not be closed because one of them has too many.
+func (c *conn) Share() {
+	if c.isShared.Load() || c.isShared.Swap(true) {
+		return
+	}
+	c.isClaimed.Store(true)
+	c.countFor(hostOf(c))
+}
+
+// countFor moves a connection that has sent credentials to another holder.
+func (c *conn) countFor(key core.Credentials) {
 	p := c.port
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.hasUsers = true
+	if c.isShared.Load() { // Claim may have run at the same time
+		key = hostOf(c)
+	}
 	if c.holder != nil {
 		p.release(c)
-		p.hold(c, from.Key())
+		p.hold(c, key)
 	}
 }
 

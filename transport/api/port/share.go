@@ -96,6 +96,7 @@ type conn struct {
 	holder    *holder       // nil: it has no slot; guarded by Port.mu, as is the next
 	held      *list.Element // in holder.conns
 	isClaimed atomic.Bool
+	isShared  atomic.Bool
 
 	activity Activity
 }

@@ -9,10 +9,22 @@ import (
 // Claim tells the port that has accepted a connection whose it is. It does nothing for an anonymous
 // client, or if c, which may be nil, is not from a port.
 func Claim(c net.Conn, from *core.Credentials) {
-	if encrypted, ok := c.(interface{ NetConn() net.Conn }); ok {
-		c = encrypted.NetConn()
-	}
-	if plain, ok := c.(interface{ Claim(*core.Credentials) }); ok && from != nil {
+	if plain, ok := plainOf(c).(interface{ Claim(*core.Credentials) }); ok && from != nil {
 		plain.Claim(from)
 	}
+}
+
+// Share is Claim for a connection that carries the calls of several users, and is that of none.
+func Share(c net.Conn) {
+	if plain, ok := plainOf(c).(interface{ Share() }); ok {
+		plain.Share()
+	}
+}
+
+// plainOf returns the connection below TLS.
+func plainOf(c net.Conn) net.Conn {
+	if encrypted, ok := c.(interface{ NetConn() net.Conn }); ok {
+		return encrypted.NetConn()
+	}
+	return c
 }
