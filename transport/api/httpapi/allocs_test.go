@@ -66,6 +66,21 @@ func transfers(n int, args string) string {
 	return body
 }
 
+// ofUsers returns a shared request with one command of each of n users.
+func ofUsers(n int) string {
+	token := strings.Repeat("e", 360) + "." + strings.Repeat("y", 360) + ".z"
+	return strings.Repeat(`{"token":"`+token+`",`+transfers(1, inOrder)[1:]+"\n", n)
+}
+
+func TestBatchesOfASharedRequestAllocateLittle(t *testing.T) {
+	const most = 14
+	few := testing.AllocsPerRun(10, poster(t, "/v1/batches", ofUsers(1)))
+	many := testing.AllocsPerRun(10, poster(t, "/v1/batches", ofUsers(101)))
+	if each := (many - few) / 100; each > most+0.2 {
+		t.Errorf("got %.1f allocations for each batch, want at most %v", each, most)
+	}
+}
+
 func TestCallsOfABatchAllocateLittle(t *testing.T) {
 	for args, most := range map[string]float64{inOrder: 4, byNames: 11} {
 		few := testing.AllocsPerRun(10, poster(t, "/v1/batch", transfers(1, args)))
@@ -82,6 +97,7 @@ func BenchmarkCalls(b *testing.B) {
 		{"batch of 1", "/v1/batch", transfers(1, inOrder)},
 		{"batch of 64", "/v1/batch", transfers(64, inOrder)},
 		{"batch of 64 by names", "/v1/batch", transfers(64, byNames)},
+		{"batches of 64 users", "/v1/batches", ofUsers(64)},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -152,8 +152,13 @@ func (b batcher) start(route string, lines ...string) func() answer {
 // expect sends a batch, and compares its answers in the order of the calls.
 func (b batcher) expect(want string, lines ...string) []answer {
 	b.t.Helper()
+	return b.expectAt("/batch", want, lines...)
+}
+
+func (b batcher) expectAt(route, want string, lines ...string) []answer {
+	b.t.Helper()
 	var all []answer
-	for next := b.start("/batch", lines...); ; {
+	for next := b.start(route, lines...); ; {
 		a := next()
 		if a.Event == "EOF" {
 			break

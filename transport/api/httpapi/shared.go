@@ -249,6 +249,9 @@ func (b *batch) prepare() error {
 
 // startSlowly prepares and submits a batch by itself.
 func (b *batch) startSlowly() {
+	ctx, cancel := b.limited()
+	defer cancel()
+	b.request = b.request.WithContext(ctx) // the handler reads it only after a result of the batch
 	err := b.fitLines(b.lines)
 	if err == nil {
 		err = b.prepare()

@@ -44,6 +44,8 @@ func TestWhoHoldsMostConnectionsGivesOneUp(t *testing.T) {
 		{"a user", "bob", "10.0.0.1", true},
 		{"a host, to another", "", "10.0.0.2", true},
 		{"a host, to itself", "", "10.0.0.1", false},
+		{"shared by a user, to the host", "shared", "10.0.0.1", false},
+		{"shared by a user, to another host", "shared", "10.0.0.2", true},
 		{"many users", "user %d", "10.0.0.2", false},
 		{"a user with many tokens", "bob.%d.genuine", "10.0.0.1", true},
 		{"forged tokens of a user", "bob.%d.forged", "10.0.0.2", false},
@@ -70,6 +72,9 @@ func TestWhoHoldsMostConnectionsGivesOneUp(t *testing.T) {
 				links = append(links, connect("10.0.0.1", n))
 				if c.user == "bob" {
 					links[n].Claim(&core.Credentials{Token: c.user, Address: links[n].from})
+				} else if c.user == "shared" {
+					links[n].Claim(&core.Credentials{Token: "bob"})
+					links[n].Share()
 				} else if c.user != "" {
 					links[n].Claim(&core.Credentials{Token: fmt.Sprintf(c.user, n)})
 				}
