@@ -73,7 +73,7 @@ func ofUsers(n int) string {
 }
 
 func TestBatchesOfASharedRequestAllocateLittle(t *testing.T) {
-	const most = 14
+	const most = 13
 	few := testing.AllocsPerRun(10, poster(t, "/v1/batches", ofUsers(1)))
 	many := testing.AllocsPerRun(10, poster(t, "/v1/batches", ofUsers(101)))
 	if each := (many - few) / 100; each > most+0.2 {

@@ -112,11 +112,15 @@ func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
 		if row = bytes.TrimSpace(row); len(row) == 0 {
 			continue
 		}
+		var client *core.Credentials
+		if x.isShared {
+			client, row = cutToken(row)
+		}
 		data, err := x.convertLine(free, row)
 		if errors.Is(err, core.ErrBusy) {
 			return nil, err
 		}
-		lines = append(lines, line{options: x.options, size: len(data), err: err})
+		lines = append(lines, line{options: x.options, client: client, size: len(data), err: err})
 		free = data[len(data):]
 		l := &lines[len(lines)-1]
 		if err == nil {
@@ -233,7 +237,10 @@ func (l *line) setName(data []byte) error {
 	r := value.NewReader(data)
 	t, _ := r.Next()
 	if l.kind == tokenLine && t.Kind == value.String {
-		return l.setText("token", string(t.Bytes))
+		if l.client == nil { // or cutToken has read it
+			l.client = ofToken(t.Bytes)
+		}
+		return nil
 	}
 	l.name = string(t.Bytes)
 	switch {
@@ -302,12 +309,17 @@ func (l *line) setText(name, text string) error {
 		}
 		return nil
 	case "token":
-		l.client = api.Credentials([]string{"Bearer " + text}, nil)
+		l.client = ofToken(text)
 		return nil
 	case "key":
 		return l.options.SetKey([]string{text})
 	}
 	return l.options.Set(strings.ReplaceAll(name, "_", "-"), text)
+}
+
+// ofToken returns the credentials for the token on a line.
+func ofToken[T string | []byte](token T) *core.Credentials {
+	return api.Credentials([]string{"Bearer " + string(token)}, nil)
 }
 
 // appendNumber appends a further member of a JSON object.

@@ -141,7 +141,8 @@ func (b *batch) takeLines() error {
 	for i := range b.lines {
 		size += b.lines[i].size
 	}
-	n, request := (1+len(b.lines))*lineBytes+(1+callCopies)*size, &b.list.hold
+	n := (1+len(b.lines))*lineBytes + (1+callCopies)*size + len(b.head.client.Key().Token)
+	request := &b.list.hold
 	before := request.Bytes()
 	request.Set(max(before-n, 0))
 	if err := b.hold.Take(n, size); err != nil {

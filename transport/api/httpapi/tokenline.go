@@ -5,12 +5,31 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // errHead quotes nothing of its line, which has a token.
 var errHead = api.Malformed(`the first line of a batch must be {"token":TOKEN}, with a string, ` +
 	"and may also have session, done and after")
+
+// cutToken returns the credentials of a line that begins with a token without escapes, and changes
+// the line into one with an empty token. A JWT is most of its batch, and converting the line would
+// copy it several times. Other lines are returned as they are, with nil.
+func cutToken(text []byte) (*core.Credentials, []byte) {
+	const start = `{"token":"`
+	rest, hasStart := bytes.CutPrefix(text, []byte(start))
+	if !hasStart {
+		return nil, text
+	}
+	n := bytes.IndexByte(rest, '"')
+	if n < 0 || bytes.IndexByte(rest[:n], '\\') >= 0 {
+		return nil, text
+	}
+	from := ofToken(rest[:n])
+	copy(text[n:], start)
+	return from, text[n:]
+}
 
 // classify decides by the names of its members whether a line of a shared request that cannot be
 // read is a call or begins a batch. It reports false if the line could be either. No call may run
