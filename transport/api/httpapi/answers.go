@@ -61,12 +61,10 @@ func (a *answers) add(r *result, l *line) {
 	a.text = append(a.text, "}\n"...)
 	if f := failureOf(r.err); f != nil && f.Code == core.CodeUnauthenticated {
 		a.stranger = f
-		if r.index == 0 {
-			l.batch.disown()
-		}
 	} else {
 		a.hasUser = true
 	}
+	l.batch.answered++
 	if len(a.text) >= flushBytes {
 		a.flush()
 	}

@@ -36,6 +36,7 @@ type batch struct {
 	results     core.Hold // guarded by the inbox
 	unsentBytes int       // of its answers, in hold
 	nextUnsent  *batch    // see answers.unsent
+	answered    int       // of its calls
 	takenBytes  int       // of its lines, if takeLines has counted them in hold
 }
 

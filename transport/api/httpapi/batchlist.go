@@ -26,7 +26,8 @@ type batchList struct {
 	answers  answers
 	large    []result // wait until the small answers of other batches are sent
 
-	single batch // see only
+	single batch   // see only
+	shared []batch // see split
 }
 
 // newBatchList returns a list without batches, whose time begins now. The caller closes it.
@@ -62,6 +63,9 @@ func (list *batchList) close() {
 	list.cancel()
 	list.running.Wait()
 	list.inbox.close()
+	for i := range list.shared {
+		list.shared[i].hold.Release()
+	}
 }
 
 // submit submits the requests of batch.start. It may be called from several goroutines.
@@ -83,6 +87,7 @@ func (list *batchList) answerAll() error {
 			isLingering = false
 			list.answerLarge()
 			list.answers.flush()
+			list.releaseAnswered()
 			if now.Before(list.deadline) {
 				timer.Reset(time.Until(list.deadline))
 			} else {

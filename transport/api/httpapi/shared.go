@@ -21,9 +21,6 @@ const (
 	sharedPattern = "POST /v1/batches"
 	// maxSharedBytes bounds the body of a shared request.
 	maxSharedBytes = 256 << 10
-	// batchBytes is the memory for a batch of a shared request, beside its lines: a stack while it
-	// waits for the cluster, and then the first bytes of its two holds, which these do not count.
-	batchBytes = 8 << 10
 )
 
 // takesBatches is the value of the header Raft-Batches.
@@ -41,19 +38,13 @@ func (x *exchange) batches() error {
 		return err
 	}
 	list := x.newBatchList()
-	batches, err := list.split(lines)
-	defer func() {
-		list.close()
-		for i := range batches {
-			batches[i].hold.Release()
-		}
-	}()
-	if err != nil {
+	defer list.close()
+	if err := list.split(lines); err != nil {
 		return err
 	}
 	socket.Share(x.link())
 	list.open()
-	admitted, err := admit(batches)
+	admitted, err := list.admit()
 	if len(admitted) == 0 { // the request must not keep its memory until the client has read
 		return err
 	}
@@ -70,9 +61,9 @@ func (x *exchange) batches() error {
 }
 
 // split divides the lines of a body into batches, and leaves out those without a call.
-func (list *batchList) split(lines []line) ([]batch, error) {
+func (list *batchList) split(lines []line) error {
 	if lines[0].kind != tokenLine {
-		return nil, api.Malformed("the first line must have a token")
+		return api.Malformed("the first line must have a token")
 	}
 	n := 0
 	for i := range lines {
@@ -82,9 +73,9 @@ func (list *batchList) split(lines []line) ([]batch, error) {
 	}
 	switch calls := len(lines) - n; {
 	case calls == 0:
-		return nil, api.Malformed("the request has no call")
+		return api.Malformed("the request has no call")
 	case calls > maxLines:
-		return nil, errManyLines
+		return errManyLines
 	}
 	batches, heads, calls := make([]batch, 0, n), make([]line, 0, n), lines[:0]
 	for len(lines) > 0 {
@@ -101,8 +92,8 @@ func (list *batchList) split(lines []line) ([]batch, error) {
 		}
 		lines = lines[end:]
 	}
-	list.lines = calls
-	return batches, nil
+	list.lines, list.shared = calls, batches
+	return nil
 }
 
 // newBatch returns the batch of the user whose token is in head.
@@ -114,52 +105,6 @@ func (list *batchList) newBatch(head *line, lines []line, first int) batch {
 	_ = x.hold.ChargeTo(head.client) // it is empty
 	return batch{
 		exchange: x, list: list, head: head, lines: lines, first: first, results: x.hold.Sibling(),
-	}
-}
-
-// admit counts each batch in the share of its user, and declines those that do not fit. That
-// precedes the search for the machine, so a refusal does not show whether the machine exists.
-func admit(batches []batch) (admitted []*batch, refusal error) {
-	admitted = make([]*batch, 0, len(batches))
-	for i := range batches {
-		b := &batches[i]
-		if err := b.hold.Take(batchBytes, 0); err != nil {
-			b.decline(err)
-			refusal = err
-		} else {
-			admitted = append(admitted, b)
-		}
-	}
-	return admitted, refusal
-}
-
-// takeLines moves the memory of the lines of a batch from the request to its user and its machine.
-func (b *batch) takeLines() error {
-	b.hold.ChargeToMachine(cmp.Or(b.machine.Name, core.DefaultMachine))
-	b.results = b.hold.Sibling()
-	size := b.head.size
-	for i := range b.lines {
-		size += b.lines[i].size
-	}
-	n := (1+len(b.lines))*lineBytes + (1+callCopies)*size + len(b.head.client.Key().Token)
-	request := &b.list.hold
-	before := request.Bytes()
-	request.Set(max(before-n, 0))
-	if err := b.hold.Take(n, size); err != nil {
-		request.Set(before)
-		return err
-	}
-	b.takenBytes = n
-	return nil
-}
-
-// disown undoes admit and takeLines for a batch whose token is refused. So many wrong tokens keep
-// no more memory than the lines of a stranger.
-func (b *batch) disown() {
-	if b.takenBytes > 0 {
-		b.hold.Set(b.hold.Bytes() - batchBytes - b.takenBytes)
-		b.list.hold.Set(b.list.hold.Bytes() + b.takenBytes)
-		b.takenBytes = 0
 	}
 }
 
@@ -181,7 +126,7 @@ func (list *batchList) start(batches []*batch) {
 		if err == nil {
 			err = b.prepare()
 		}
-		if reason := err; reason != nil {
+		if reason := err; reason != nil { // only this copy escapes
 			b.declineLater(func() error { return b.guarded(reason) })
 			continue
 		}

@@ -193,8 +193,8 @@ func TestLargeAnswerFollowsThoseOfOtherBatches(t *testing.T) {
 	withJobs(t, func(b batcher, f *faulty) {
 		f.instead.Store(new(func(r core.Request) bool {
 			if r.Credentials.Token == "bo" {
-				time.Sleep(time.Millisecond)
-				return false
+				time.AfterFunc(time.Millisecond, func() { f.MachineService.Submit([]core.Request{r}) })
+				return true
 			}
 			text := append([]byte{0xdb, 0, 16, 0, 0}, strings.Repeat("x", 1<<20)...)
 			r.Caller.Replied(r.Token, core.Reply{Result: core.Result{Value: text}})
@@ -229,5 +229,27 @@ func TestBatchesCountInTheShareOfTheirOwnUser(t *testing.T) {
 		if budget.Used() != 0 {
 			t.Errorf("%d bytes are still counted", budget.Used())
 		}
+	}
+}
+
+func TestAnsweredBatchCountsOnlyWhileItsUserKeepsTheRequestOpen(t *testing.T) {
+	for waiter, want := range map[string]string{"ann": "null", "bo": "503 busy declined"} {
+		withBudget(t, core.NewBudget(4<<20), func(b batcher) {
+			lines := append(slices.Repeat([]string{token("bo"), getA}, 50),
+				token(waiter), `{"await":"take","wait":"1m"}`)
+			got := "null"
+			for range 10 { // together they exceed the share of bo
+				next := b.start("/batches", append(lines, token("cy"), getA)...)
+				for range 51 {
+					if a := next(); a.Error != "" {
+						got = a.String()
+					}
+				}
+				synctest.Wait()
+			}
+			if got != want {
+				t.Errorf("while %s waits, bo gets %s, want %s", waiter, got, want)
+			}
+		})
 	}
 }

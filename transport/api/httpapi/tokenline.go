@@ -9,10 +9,6 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// errHead quotes nothing of its line, which has a token.
-var errHead = api.Malformed(`the first line of a batch must be {"token":TOKEN}, with a string, ` +
-	"and may also have session, done and after")
-
 // cutToken returns the credentials of a line that begins with a token without escapes, and changes
 // the line into one with an empty token. A JWT is most of its batch, and converting the line would
 // copy it several times. Other lines are returned as they are, with nil.
@@ -41,7 +37,9 @@ func (l *line) classify(text []byte) bool {
 		return name == commandLine || name == queryLine || name == awaitLine
 	})
 	if hasToken && !hasCall {
-		l.kind, l.client, l.err = tokenLine, nil, errHead
+		l.kind, l.client = tokenLine, nil
+		l.err = api.Malformed(`the first line of a batch must be {"token":TOKEN}, with a string, ` +
+			"and may also have session, done and after") // the error of reading could quote the token
 		return true
 	}
 	mayHideToken := !isWhole && bytes.Contains(text, []byte(tokenLine))
