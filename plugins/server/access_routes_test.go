@@ -39,6 +39,8 @@ const (
 	everybody = "anonymous " + users
 )
 
+const sharedRoute = "POST /v1/batches"
+
 // routeRoles has a request for each route: a URL and a body, a message of gRPC, Redis commands, or
 // a request of the native protocol. A request that is allowed may fail for another reason.
 var routeRoles = []struct {
@@ -54,6 +56,9 @@ var routeRoles = []struct {
 	{"POST /v1/batch", readers, `/v1/batch {"query":"len"}`},
 	{"POST /v1/batch", writers, `/v1/batch {"await":"put"}`},
 	{"POST /v1/batch", users, `/v1/batch {"query":"get","args":{"unknown":1}}`},
+	{"POST /v1/batches", writers, `/v1/batches {"command":"put","args":["x",1]}`},
+	{"POST /v1/batches", readers, `/v1/batches {"query":"len"}`},
+	{"POST /v1/batches", users, `/v1/batches {"query":"get","args":{"unknown":1}}`},
 	{"POST /v1/sessions", writers, ""},
 	{"DELETE /v1/sessions/{session}", users, "/v1/sessions/1.1"},
 	{"POST /v1/streams", users, `/v1/streams []`},
@@ -212,6 +217,9 @@ func (v *visitor) tryRoutes(user string, hasNative bool) {
 		if row.route == "GET /safez" && user != "anonymous" { // each request waits for a survey
 			continue
 		}
+		if row.route == sharedRoute && v.from.Key().Token == "" { // it takes only tokens
+			continue
+		}
 		got, want := v.refusal(row.route, row.request), "forbidden: user "+user+" may not "
 		switch rule := api.Rules[row.route].Action; {
 		case strings.Contains(row.allowed, user):
@@ -286,9 +294,12 @@ func (v *visitor) send(route, request string) *http.Response {
 	if request != "" {
 		path, body, _ = strings.Cut(request, " ")
 	}
+	if route == sharedRoute {
+		body = `{"token":"` + v.from.Token + `"}` + "\n" + body
+	}
 	r := must(http.NewRequest(method, "https://"+v.address+path, bytes.NewBufferString(body)))
 	r.Header.Set("Raft-Timeout", "1m")
-	if v.header != "" {
+	if v.header != "" && route != sharedRoute {
 		r.Header.Set("Authorization", v.header)
 	}
 	return must(v.http.Do(r))
