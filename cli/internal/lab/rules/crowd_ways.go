@@ -108,6 +108,12 @@ func ShrunkWays() []Way {
 			Name: "waiting commands under a quota", Entrances: []Entrance{HTTP, GRPC, Redis},
 			QuotaBytes: 64 << 10, take: exceedQuota,
 		}, {
+			Name: "mixed batches", Entrances: []Entrance{Batch}, BudgetBytes: LittleMemory,
+			take: takingByBatches(`{"query":"counted","args":[%q],"at_least":1000000}`),
+		}, {
+			Name: "mixed batches under a quota", Entrances: []Entrance{Batch}, BudgetBytes: LittleMemory,
+			QuotaBytes: 256 << 10, take: takingByBatches(`{"await":"block","args":[%q],"wait":"1m"}`),
+		}, {
 			Name: "streams", Entrances: raw, BudgetBytes: LittleMemory,
 			take: leaving(300, Request{topic: "counted"}),
 		}, {

@@ -66,6 +66,12 @@ func TestWaitingCommandsKeepToTheQuota(t *testing.T) {
 	}
 }
 
+func TestMixedBatchesTakeNoMoreThanSingleOnes(t *testing.T) {
+	for _, name := range []string{"mixed batches", "mixed batches under a quota"} {
+		t.Run(name, func(t *testing.T) { runGreedy(t, shrunkWay(name), 1, "memory", "mixed batches") })
+	}
+}
+
 func TestModestVisitorsAreServedBesideOneWithManyHosts(t *testing.T) {
 	for _, name := range []string{"connections from many hosts", "memory from many hosts"} {
 		t.Run(name, func(t *testing.T) { runGreedy(t, shrunkWay(name), 1, "modest", "visits") })
