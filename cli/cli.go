@@ -58,8 +58,20 @@ func Main() {
 	if linked := links.Program(os.Args[0]); linked != nil && !callsOther(linked, os.Args) {
 		program.Main(linked)
 	} else {
-		program.Main(command)
+		program.Main(func(s program.Streams) *cli.Command { return commandFor(s, os.Args) })
 	}
+}
+
+// commandFor is command, but builds only the client commands if a line begins with one of them.
+// Their advice needs the command node only where raft-node is not installed.
+func commandFor(s program.Streams, words []string) *cli.Command {
+	group := clientGroup(s)
+	direct := under(group, "calls", "keys", "scripts", "cluster", "access")
+	isCalled := func(c *cli.Command) bool { return len(words) > 1 && c.HasName(words[1]) }
+	if !slices.ContainsFunc(direct, isCalled) || !program.IsInstalled("raft-node") {
+		return commandWith(s, group)
+	}
+	return &cli.Command{Name: "tidelock", Subcommands: append(direct, version.New(s), group)}
 }
 
 // callsOther reports whether a command line calls a command of tidelock that a program lacks.
@@ -76,15 +88,23 @@ const description = "" +
 	"Manual: docs/README.md in the source or archive; packages put it in /usr/share/doc/tidelock.\n" +
 	"To make a backup: tidelock " + args.Backup
 
-func command(s program.Streams) *cli.Command {
-	advising := s.Advising()
-	start, stop := up.New(advising)
-	env := connect.SystemEnv(s)
+// clientGroup returns the command client.
+func clientGroup(s program.Streams) *cli.Command {
 	group := client.New("client", s)
 	group.Hidden = true // its commands are listed at the top level
 	cluster := group.Command("cluster")
 	cluster.Command("recover").Hidden = true
 	cluster.Description += "\n\nIf the majority is lost, see tidelock recover."
+	return group
+}
+
+func command(s program.Streams) *cli.Command { return commandWith(s, clientGroup(s)) }
+
+// commandWith returns the program with all commands, given the result of clientGroup.
+func commandWith(s program.Streams, group *cli.Command) *cli.Command {
+	advising := s.Advising()
+	start, stop := up.New(advising)
+	env := connect.SystemEnv(s)
 	offline := recover.New(env.Advising()) // raft-client has no stores, and so lacks their flags
 	offline.Flags = append(offline.Flags, pluginflags.OfStores()...)
 	return &cli.Command{

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -193,5 +195,26 @@ func TestCommandsThatWriteToAStoreHaveItsFlags(t *testing.T) {
 		if !slices.Contains(flags, "config") || !slices.Contains(flags, "store.wal.segment") {
 			t.Errorf("%s has only the flags %v", name, flags)
 		}
+	}
+}
+
+func TestClientCommandBuildsOnlyWhatItNeeds(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("PATH", dir)
+	hasNode := func(word string) bool {
+		root := commandFor(program.Streams{}, []string{"tidelock", word})
+		if root.Command(word) == nil {
+			t.Errorf("the command %s is missing", word)
+		}
+		return root.Command("node") != nil
+	}
+	if !hasNode("put") {
+		t.Error("the advice of put has no substitute for raft-node")
+	}
+	if err := os.WriteFile(filepath.Join(dir, "raft-node"), nil, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if hasNode("put") || !hasNode("dev") {
+		t.Error("want the other commands for dev, and not for put")
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -70,7 +69,7 @@ func New(s program.Streams) *cli.Command {
 //go:embed all:template
 var templates embed.FS
 
-var validName = regexp.MustCompile(`^\w[\w-]{0,63}$`)
+var validName = quote.Pattern(`^\w[\w-]{0,63}$`)
 
 // file is a file to write.
 type file struct{ path, text string }
@@ -115,7 +114,7 @@ func projectFiles(dir string, app *application) ([]file, error) {
 		return nil, err
 	}
 	name := filepath.Base(absolute)
-	if !validName.MatchString(name) || strings.HasSuffix(name, "_test") {
+	if !validName().MatchString(name) || strings.HasSuffix(name, "_test") {
 		return nil, exit.Usagef("%q cannot name a machine: use at most 64 letters, digits, _ and -, "+
 			"without - at the beginning or _test at the end", name)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -15,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/build"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Options are the options of the command.
@@ -104,16 +104,16 @@ type page struct{ strings.Builder }
 var (
 	escape = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "~", `\(ti`, "`", "")
 	// request matches a dot that would make a line a request.
-	request = regexp.MustCompile(`(?m)^\.`)
+	request = quote.Pattern(`(?m)^\.`)
 	// placeholder matches the word of a usage that stands for the value.
-	placeholder = regexp.MustCompile("`[^`]+`")
+	placeholder = quote.Pattern("`[^`]+`")
 )
 
 // line writes markup with escaped texts in it.
 func (p *page) line(markup string, texts ...string) {
 	var escaped []any
 	for _, text := range texts {
-		escaped = append(escaped, request.ReplaceAllString(escape.Replace(text), `\&.`))
+		escaped = append(escaped, request().ReplaceAllString(escape.Replace(text), `\&.`))
 	}
 	fmt.Fprintf(p, markup+"\n", escaped...)
 }
@@ -139,7 +139,7 @@ func (p *page) flag(f cli.DocGenerationFlag) {
 		}
 	}
 	if f.TakesValue() {
-		p.line(".TP\n\\fB%s\\fR \\fI%s\\fR\n%s", name, cmp.Or(placeholder.FindString(usage), "VALUE"),
+		p.line(".TP\n\\fB%s\\fR \\fI%s\\fR\n%s", name, cmp.Or(placeholder().FindString(usage), "VALUE"),
 			usage)
 		if value := program.Default(f); value != "" {
 			p.line("(default: %s)", value)

@@ -3,15 +3,15 @@ package node
 import (
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
 // placeholder matches a segment as the manuals of APIs write a variable: {id}, <id> or :id.
-var placeholder = regexp.MustCompile(`\{.*\}|<.*>|^:.`)
+var placeholder = quote.Pattern(`\{.*\}|<.*>|^:.`)
 
 // warnOfIdleRules warns of the rules in allow that are valid, and match no request that the service
 // would understand. The server refuses malformed ones.
@@ -35,7 +35,7 @@ func whyIdle(rule, address string) string {
 	}
 	path, base := strings.Trim(words[1], "/")+"/", strings.Trim(u.Path, "/")+"/"
 	switch {
-	case slices.ContainsFunc(strings.Split(path, "/"), placeholder.MatchString):
+	case slices.ContainsFunc(strings.Split(path, "/"), placeholder().MatchString):
 		return "write * for a segment that varies"
 	case base != "/" && strings.HasPrefix(path, base), strings.HasPrefix(path, u.Host+"/"):
 		return "its path repeats a part of url, which the node puts before it"

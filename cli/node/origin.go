@@ -4,17 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
 
 // mention matches a flag, or an option of a plugin, in a message. These are names and not wording:
 // explain locates those that the user reads, also in the errors of plugins from other modules.
-var mention = regexp.MustCompile(`--([a-z][a-z0-9.-]*[a-z0-9])` +
+var mention = quote.Pattern(`--([a-z][a-z0-9.-]*[a-z0-9])` +
 	`|(transport|store|machine|api) ([\w-]+): option ([\w.-]+)`)
 
 // flagsIn returns the flags that an error is about.
@@ -22,7 +22,7 @@ func flagsIn(err error) (names []string) {
 	if unknown, ok := errors.AsType[*plugins.UnknownError](err); ok {
 		names = append(names, string(unknown.Kind))
 	}
-	for _, m := range mention.FindAllStringSubmatch(err.Error(), -1) {
+	for _, m := range mention().FindAllStringSubmatch(err.Error(), -1) {
 		names = append(names, cmp.Or(m[1], strings.Join(m[2:], ".")))
 	}
 	return names

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -85,7 +84,7 @@ func (c *change) checkRepetition(ctx context.Context, query []byte, losses answe
 }
 
 // noRisk matches the warnings that do not say that this push may harm data.
-var noRisk = regexp.MustCompile(`^(the machine has stored no row|raft-client export of` +
+var noRisk = quote.Pattern(`^(the machine has stored no row|raft-client export of` +
 	`|the machine has not run the same scripts` + // an earlier push has done that; see warnOfPast
 	`|this user may not (list the machines|read the script of the template))`) // see checkName
 
@@ -108,7 +107,7 @@ func (c *change) note(warning string) {
 
 // addRisk records a warning for the gate, and reports whether it is new.
 func (c *change) addRisk(warning string) (isNew bool) {
-	if isNew = !slices.Contains(c.risks, warning); isNew && !noRisk.MatchString(warning) {
+	if isNew = !slices.Contains(c.risks, warning); isNew && !noRisk().MatchString(warning) {
 		c.risks = append(c.risks, warning)
 	}
 	return isNew
@@ -126,11 +125,11 @@ func (c *change) withNotes(a answer) answer {
 }
 
 // listHint matches the commands that a warning proposes. The script does not know its machine.
-var listHint = regexp.MustCompile(`raft-client (timers|calls) list$`)
+var listHint = quote.Pattern(`raft-client (timers|calls) list$`)
 
 // withMachine adds the machine of o to the command at the end of a warning.
 func withMachine(warning string, o connect.Options) string {
-	if listHint.MatchString(warning) {
+	if listHint().MatchString(warning) {
 		return warning + connect.MachineSuffix(o)
 	}
 	return warning

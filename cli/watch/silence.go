@@ -3,7 +3,6 @@ package watch
 import (
 	"context"
 	"encoding/json"
-	"regexp"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -37,7 +36,7 @@ func (o Options) warnIfMute(ctx context.Context, c connect.Client) {
 	if o.Query != reserved.Events || strings.HasPrefix(prefix, "@") || !o.isMute(ctx, c) {
 		return
 	}
-	if !shellWord.MatchString(prefix) {
+	if !shellWord().MatchString(prefix) {
 		prefix = "'" + strings.ReplaceAll(prefix, "'", `'\''`) + "'"
 	}
 	quote.Fprintf(o.Err, "watch: this machine emits no events; to follow changes of keys, use: "+
@@ -45,8 +44,8 @@ func (o Options) warnIfMute(ctx context.Context, c connect.Client) {
 }
 
 var (
-	shellWord = regexp.MustCompile(`^[\w./:@-]+$`)
-	emitWord  = regexp.MustCompile(`\bemit\b`)
+	shellWord = quote.Pattern(`^[\w./:@-]+$`)
+	emitWord  = quote.Pattern(`\bemit\b`)
 )
 
 // isMute reports whether the script never names emit. For a user who may not read the source, it
@@ -66,7 +65,7 @@ func (o Options) isMute(ctx context.Context, c connect.Client) bool {
 	if !core.IsDenied(err) {
 		fields, _ := answer.(map[string]any)
 		source, ok := fields["source"].(string)
-		return ok && !emitWord.MatchString(source)
+		return ok && !emitWord().MatchString(source)
 	}
 	answer, _ = ask(api.DescribeQuery()) // without an answer, nothing is known
 	text, _ := answer.(string)

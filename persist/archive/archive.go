@@ -25,12 +25,12 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 )
 
@@ -43,7 +43,7 @@ const (
 	maxFiles = 1_000_000
 )
 
-var backupName = regexp.MustCompile(`^([0-9T.]+Z)-([0-9a-f]{16})-node[0-9]+\.snap$`)
+var backupName = quote.Pattern(`^([0-9T.]+Z)-([0-9a-f]{16})-node[0-9]+\.snap$`)
 
 // Backup describes a backup in a bucket.
 type Backup struct {
@@ -81,7 +81,7 @@ func List(ctx context.Context, bucket Bucket) (list []Backup, err error) {
 		return nil, err
 	}
 	for name, size := range sizes {
-		parts := backupName.FindStringSubmatch(name)
+		parts := backupName().FindStringSubmatch(name)
 		if parts == nil {
 			continue
 		}

@@ -109,7 +109,7 @@ func LaterHistory(ctx context.Context, bucket Bucket, after int64) (core.History
 	names, err := namesInLog(ctx, bucket)
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		var history core.HistoryID
-		parts := folderName.FindStringSubmatch(name)
+		parts := folderName().FindStringSubmatch(name)
 		if parts == nil || isKnown[parts[1]] || history.UnmarshalText([]byte(parts[1])) != nil {
 			continue
 		}

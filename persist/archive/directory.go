@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // A backup of core.DefaultMachine lists the machines of its time, which may be a period ago. So the
@@ -29,7 +29,7 @@ const (
 	directoryPause = time.Second
 )
 
-var listName = regexp.MustCompile(`^([0-9a-f]{16})-([0-9]{1,19})-node[0-9]+\.json$`)
+var listName = quote.Pattern(`^([0-9a-f]{16})-([0-9]{1,19})-node[0-9]+\.json$`)
 
 // machineList describes a list of machines in a bucket.
 type machineList struct {
@@ -111,7 +111,7 @@ func findLists(
 ) (lists []machineList, newest machineList, _ error) {
 	sizes, err := sizesOf(ctx, folder)
 	for name := range sizes {
-		parts := listName.FindStringSubmatch(name)
+		parts := listName().FindStringSubmatch(name)
 		if parts == nil || parts[1] != history {
 			continue
 		}

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"regexp"
 	"strconv"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // A piece is a file with consecutive committed entries. Fixed integers are little endian.
@@ -47,7 +47,7 @@ const (
 )
 
 var (
-	pieceName = regexp.MustCompile(`^([0-9]{1,18})-([0-9]{1,18})-([0-9]{1,19})-([0-9]{1,19})-` +
+	pieceName = quote.Pattern(`^([0-9]{1,18})-([0-9]{1,18})-([0-9]{1,19})-([0-9]{1,19})-` +
 		`([0-9a-f]{16})-([0-9]{1,18})-node([0-9]{1,20})\.log$`)
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 	little     = binary.LittleEndian
@@ -69,7 +69,7 @@ func (p piece) name() string {
 
 // parsePiece is the inverse of name.
 func parsePiece(name string) (p piece, ok bool) {
-	parts := pieceName.FindStringSubmatch(name)
+	parts := pieceName().FindStringSubmatch(name)
 	if parts == nil {
 		return p, false
 	}

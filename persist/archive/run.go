@@ -5,12 +5,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // The archived log of a machine is in the folder "log" beside its backups. It consists of runs. A
@@ -32,7 +32,7 @@ const (
 
 // folderName matches the name of a folder, of its marker, and of its files in a bucket without
 // Folders.
-var folderName = regexp.MustCompile(
+var folderName = quote.Pattern(
 	`^([0-9a-f]{16})-([0-9]{1,18})-([0-9]{1,19})-([0-9]{1,9})(?:(\.node[0-9]+\.run)|\..*\.log)?$`)
 
 // run describes a run.
@@ -80,7 +80,7 @@ func namesInLog(ctx context.Context, machine Bucket) (map[string]int64, error) {
 func runsIn(names map[string]int64, machine Bucket, history core.HistoryID) (runs []*run) {
 	byOrigin := map[point]*run{}
 	for name := range names {
-		parts := folderName.FindStringSubmatch(name)
+		parts := folderName().FindStringSubmatch(name)
 		if parts == nil || parts[1] != history.String() {
 			continue
 		}

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -24,7 +24,7 @@ const RecoveryTokenTime = 15 * time.Minute
 // maxRecoveryToken is the maximum size of RecoveryTokenName, in bytes.
 const maxRecoveryToken = 255
 
-var recoveryToken = regexp.MustCompile(`^recovery\.(\d{1,12})\.[A-Z2-7]{26,}$`)
+var recoveryToken = quote.Pattern(`^recovery\.(\d{1,12})\.[A-Z2-7]{26,}$`)
 
 // WriteRecoveryToken writes a new token at a Unix time in nanoseconds, and returns its path.
 func WriteRecoveryToken(fsys vfs.FS, dir string, now int64) (string, error) {
@@ -51,7 +51,7 @@ func ReadRecoveryToken(fsys vfs.FS, dir string, now int64) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	parts := recoveryToken.FindStringSubmatch(strings.TrimSpace(string(content)))
+	parts := recoveryToken().FindStringSubmatch(strings.TrimSpace(string(content)))
 	if parts == nil {
 		return "", fmt.Errorf("%s: not a recovery token", path)
 	}

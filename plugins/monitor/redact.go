@@ -1,9 +1,10 @@
 package monitor
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 const (
@@ -17,11 +18,11 @@ const (
 )
 
 var (
-	secretName = regexp.MustCompile(`(?i)` + secretWords + `|(key|auth|headers|pass)$`)
+	secretName = quote.Pattern(`(?i)` + secretWords + `|(key|auth|headers|pass)$`)
 	// secretPair matches name=value and "name":"value" in URLs and in lines of the log.
-	secretPair = regexp.MustCompile(
+	secretPair = quote.Pattern(
 		`(?i)((?:` + secretWords + `)[\w-]*(?:=|":))("(?:[^"\\\n]|\\.)*"|[^\s&;,"\\}]+)`)
-	userInURL = regexp.MustCompile(`://[^\s/"]+@`)
+	userInURL = quote.Pattern(`://[^\s/"]+@`)
 )
 
 // Redact returns a copy of settings without secrets: the values of names such as password, token
@@ -39,13 +40,13 @@ func Redact(settings map[string]string) map[string]string {
 
 // isSecret reports whether a setting is a secret. The path of a TLS key file is not.
 func isSecret(name string) bool {
-	return secretName.MatchString(name) && !strings.HasSuffix(name, "tls.key")
+	return secretName().MatchString(name) && !strings.HasSuffix(name, "tls.key")
 }
 
 func redactText(text string) string {
-	text = userInURL.ReplaceAllString(text, "://"+redacted+"@")
-	return secretPair.ReplaceAllStringFunc(text, func(pair string) string {
-		name := secretPair.FindStringSubmatch(pair)[1]
+	text = userInURL().ReplaceAllString(text, "://"+redacted+"@")
+	return secretPair().ReplaceAllStringFunc(text, func(pair string) string {
+		name := secretPair().FindStringSubmatch(pair)[1]
 		if strings.HasSuffix(name, ":") { // JSON stays valid
 			return name + strconv.Quote(redacted)
 		}

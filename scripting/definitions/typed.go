@@ -3,10 +3,10 @@ package definitions
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
@@ -25,7 +25,7 @@ type Script struct {
 	KeepsNulls bool
 }
 
-var usesNulls = regexp.MustCompile(`[.'"](keep|with)_nulls\b`)
+var usesNulls = quote.Pattern(`[.'"](keep|with)_nulls\b`)
 
 // Function is a command or a query. What has no annotation has the type any.
 type Function struct {
@@ -40,7 +40,7 @@ func Typed(name string, text []byte, d core.Description) (Script, error) {
 	if err != nil {
 		return Script{}, err
 	}
-	r := reader{Script: Script{Name: d.Name, Doc: d.Doc, KeepsNulls: usesNulls.Match(text)},
+	r := reader{Script: Script{Name: d.Name, Doc: d.Doc, KeepsNulls: usesNulls().Match(text)},
 		main: name, declared: comments.Declare(sources), files: map[string]comments.File{}}
 	for _, source := range sources {
 		r.files[r.fileName(source.Module)] = comments.Split(source.Text)

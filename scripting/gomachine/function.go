@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"path"
 	"reflect"
-	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/internal/gocodec"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -22,7 +22,7 @@ var (
 	contextType = reflect.TypeFor[Context]()
 	errorType   = reflect.TypeFor[error]()
 
-	signatureForm = regexp.MustCompile(
+	signatureForm = quote.Pattern(
 		`^([\w-]+)(?:\(\s*(\w+(?:\s*,\s*\w+)*)?\s*\))?(?:\s+((?s).*))?$`)
 )
 
@@ -42,7 +42,7 @@ type function struct {
 
 // newFunction checks a function of a machine whose state has the type state.
 func newFunction(signature string, code any, state reflect.Type, isQuery bool) (*function, error) {
-	parts := signatureForm.FindStringSubmatch(signature)
+	parts := signatureForm().FindStringSubmatch(signature)
 	if parts == nil || !script.IsName(parts[1]) {
 		return nil, errors.New("a signature must be NAME(PARAMETER, …), optionally followed by a comment")
 	}

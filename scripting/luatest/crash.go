@@ -2,9 +2,9 @@ package luatest
 
 import (
 	"fmt"
-	"regexp"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -14,7 +14,7 @@ import (
 func IsCrash(f *core.Failure) bool {
 	return f != nil && (f.Code == scripting.Error || f.Code == scripting.Limit ||
 		f.Code == scripting.UnknownCommand || f.Code == scripting.UnknownQuery ||
-		f.Code == scripting.BadArguments && miscounted.MatchString(f.Message))
+		f.Code == scripting.BadArguments && miscounted().MatchString(f.Message))
 }
 
 // timerTopic is the topic of events about timers whose command failed.
@@ -22,7 +22,7 @@ const timerTopic = "@timer"
 
 // miscounted matches the messages of the machine for a wrong number of arguments. Their code does
 // not identify them, because scripts may use it too.
-var miscounted = regexp.MustCompile(
+var miscounted = quote.Pattern(
 	`^[\w-]+ (takes|needs) \d+ arguments, got \d+$|^got \d+ arguments, want at most \d+; usage: `)
 
 // TimerCrash returns an error if an event reports a timer whose command has crashed, as IsCrash

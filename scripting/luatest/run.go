@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -24,16 +24,16 @@ type Failure struct {
 func (f *Failure) Error() string { return f.Place + ": " + f.Message }
 
 // located matches the file and line at the beginning of a message of the interpreter.
-var located = regexp.MustCompile(`^([^\s:]+\.lua:\d+):? ((?s:.*))$`)
+var located = quote.Pattern(`^([^\s:]+\.lua:\d+):? ((?s:.*))$`)
 
 // failure converts an error in a function that begins at a line to a Failure.
 func (s *suite) failure(f *File, err error, line int) *Failure {
 	text := s.values.Failure(err)
 	rest, ok := strings.CutPrefix(text, f.Path) // which may have blanks
-	if parts := located.FindStringSubmatch("_test.lua" + rest); ok && parts != nil {
+	if parts := located().FindStringSubmatch("_test.lua" + rest); ok && parts != nil {
 		return &Failure{f.Path + strings.TrimPrefix(parts[1], "_test.lua"), parts[2]}
 	}
-	if parts := located.FindStringSubmatch(text); parts != nil {
+	if parts := located().FindStringSubmatch(text); parts != nil {
 		return &Failure{parts[1], parts[2]}
 	}
 	return &Failure{fmt.Sprintf("%s:%d", f.Path, line), text}

@@ -2,7 +2,8 @@ package replay
 
 import (
 	"fmt"
-	"regexp"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // delta is a place at which two values differ.
@@ -48,13 +49,13 @@ func exactly(a, b string) bool { return a == b }
 
 // lineNumbers matches the places and the names of variables that the interpreter puts into
 // messages.
-var lineNumbers = regexp.MustCompile(
+var lineNumbers = quote.Pattern(
 	`(\.lua:|function of line )\d+|(?:local|upvalue) '\w+'( \(an? \w+ value\))`)
 
 // butForLines reports whether two texts are equal except for those parts of errors.
 func butForLines(a, b string) bool {
 	const rest = "$1$2"
-	return a == b || lineNumbers.ReplaceAllString(a, rest) == lineNumbers.ReplaceAllString(b, rest)
+	return a == b || lineNumbers().ReplaceAllString(a, rest) == lineNumbers().ReplaceAllString(b, rest)
 }
 
 // diff returns the places at which two results of decode differ.

@@ -89,7 +89,7 @@ func (f *formatter) convert(verb byte) (text string, number bool) {
 	case 's':
 		return f.str(), false
 	case 'q':
-		return quote(f.v.text(f.argument)), false
+		return quoteText(f.v.text(f.argument)), false
 	}
 	f.v.L.RaiseError("invalid format: '%%%c'", verb)
 	return "", false
@@ -143,7 +143,7 @@ func (f *formatter) str() string {
 	return s
 }
 
-func quote(s string) string {
+func quoteText(s string) string {
 	return `"` + strings.NewReplacer("\\", "\\\\", "\"", "\\\"", "\n", "\\\n", "\r", "\\r",
 		"\x00", "\\000").Replace(s) + `"`
 }

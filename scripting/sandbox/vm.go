@@ -1,11 +1,12 @@
 package sandbox
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // The stacks of a VM. How deep a call may go does not depend on what ran before it: there are as
@@ -199,14 +200,14 @@ func overflowed(text string) bool {
 	return strings.HasSuffix(text, "registry overflow") || strings.HasSuffix(text, "stack overflow")
 }
 
-var address = regexp.MustCompile(`(table|function|userdata|thread|channel): 0x[0-9a-f]+`)
+var address = quote.Pattern(`(table|function|userdata|thread|channel): 0x[0-9a-f]+`)
 
 // withoutAddresses removes what differs between processes from a message.
 func withoutAddresses(text string) string {
 	if !strings.Contains(text, ": 0x") {
 		return text
 	}
-	return address.ReplaceAllString(text, "$1")
+	return address().ReplaceAllString(text, "$1")
 }
 
 // Text is the message of the problem.

@@ -15,10 +15,10 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -42,7 +42,7 @@ var hostPaths = []string{"/usr/share/zoneinfo", "/usr/share/lib/zoneinfo", "/etc
 var skipped = []string{"posix", "right", "localtime", "posixrules"}
 
 // releaseLine matches the first line of tzdata.zi, or of a file that has only the release.
-var releaseLine = regexp.MustCompile(`^(?:# version )?(\d{4}[a-z]{1,3})\b`)
+var releaseLine = quote.Pattern(`^(?:# version )?(\d{4}[a-z]{1,3})\b`)
 
 // Source is a directory or a zip file with a file in the format TZif for each zone.
 type Source struct {
@@ -83,7 +83,7 @@ func Open(name string) (*Source, error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		if found := releaseLine.FindSubmatch(text); found != nil && s.Release == "" {
+		if found := releaseLine().FindSubmatch(text); found != nil && s.Release == "" {
 			s.Release = string(found[1])
 		}
 		for line := range strings.Lines(string(text)) {

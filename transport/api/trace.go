@@ -1,17 +1,17 @@
 package api
 
 import (
-	"regexp"
 	"strconv"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // TraceName is the name of the header, and in lower case of the metadata, with the client's trace.
 const TraceName = "Traceparent"
 
 // traceparent matches version, trace id in halves, span id, flags, and what later versions add.
-var traceparent = regexp.MustCompile(
+var traceparent = quote.Pattern(
 	`^([0-9a-f]{2})-([0-9a-f]{16})([0-9a-f]{16})-([0-9a-f]{16})-([0-9a-f]{2})(-|$)`)
 
 // SetTrace sets the trace to the only value of TraceName. It ignores an invalid one, as W3C Trace
@@ -20,7 +20,7 @@ func (o *Options) SetTrace(values []string) {
 	if len(values) != 1 {
 		return
 	}
-	parts := traceparent.FindStringSubmatch(values[0])
+	parts := traceparent().FindStringSubmatch(values[0])
 	if parts == nil || parts[1] == "ff" || parts[1] == "00" && parts[6] != "" {
 		return
 	}

@@ -4,18 +4,19 @@ import (
 	"regexp"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // rewordings replace unclear messages of the Lua machine where they are shown. The machine cannot
 // change them, because sessions store its failures, and all nodes must store the same.
 var rewordings = []struct {
 	code   string
-	stored *regexp.Regexp
+	stored func() *regexp.Regexp
 	shown  string
 }{
-	{"version", regexp.MustCompile(`: version (\d+), want one above (\d+), which runs`),
+	{"version", quote.Pattern(`: version (\d+), want one above (\d+), which runs`),
 		" has version $1, but the cluster runs version $2; a push needs a higher version"},
-	{"version", regexp.MustCompile(` runs in version (\d+) of the language, want one above`),
+	{"version", quote.Pattern(` runs in version (\d+) of the language, want one above`),
 		" already runs in version $1 of the language; an upgrade needs a higher version"},
 }
 
@@ -24,7 +25,7 @@ func messageOf(f *core.Failure) string {
 	message := f.Message
 	for _, r := range rewordings {
 		if r.code == f.Code {
-			message = r.stored.ReplaceAllString(message, r.shown)
+			message = r.stored().ReplaceAllString(message, r.shown)
 		}
 	}
 	return message

@@ -3,7 +3,6 @@ package calls
 import (
 	"errors"
 	"io"
-	"regexp"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/describe"
@@ -11,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
@@ -113,7 +113,7 @@ func quoteStrings(f core.Function, list []string) []string {
 // ParseFor is Parse for a known machine: a line that begins with a letter or _ has the plain form;
 // see FromWords.
 func ParseFor(d core.Description, line []byte) (r Request, err error) {
-	if !plainLine.Match(line) {
+	if !plainLine().Match(line) {
 		return parseIn(d.Language, line)
 	}
 	list, err := words.Split(string(line))
@@ -132,4 +132,4 @@ func ParseFor(d core.Description, line []byte) (r Request, err error) {
 	return r, err
 }
 
-var plainLine = regexp.MustCompile(`^[ \t]*[A-Za-z_]`)
+var plainLine = quote.Pattern(`^[ \t]*[A-Za-z_]`)

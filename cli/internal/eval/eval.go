@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -102,12 +101,12 @@ func sourceOf(c *cli.Context, o connect.Options) (string, error) {
 
 // path matches the arguments that name a file: those that end in .lua and have no characters of
 // calls or strings, and those that begin as only a path can.
-var path = regexp.MustCompile(`^[^(){}"'=\n]+\.lua$|^(\.{0,2}/|-$)`)
+var path = quote.Pattern(`^[^(){}"'=\n]+\.lua$|^(\.{0,2}/|-$)`)
 
 // Source returns the Lua that an argument stands for: itself, the content of a file, or standard
 // input for "-". Errors are exit.ErrUsage.
 func Source(o connect.Options, argument string) (string, error) {
-	if path.MatchString(argument) {
+	if path().MatchString(argument) {
 		return read(o, argument)
 	}
 	return argument, nil

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -71,7 +70,7 @@ func errCell(t *valuetype.Type, text []byte, err error) error {
 }
 
 // spreadsheetNumber matches a number as people and spreadsheets write it.
-var spreadsheetNumber = regexp.MustCompile(`^[-+−(]?(\p{Sc}\p{Zs}?)?-?` +
+var spreadsheetNumber = quote.Pattern(`^[-+−(]?(\p{Sc}\p{Zs}?)?-?` +
 	`((\d+|\d{1,3}([.,'’\p{Zs}]\d{3})+)([.,]\d*)?|[.,]\d+)([eE][-+]?\d+)?(\p{Zs}?[%\p{Sc}])?\)?$`)
 
 // maxNumber bounds the text that may be a number, in bytes.
@@ -88,7 +87,7 @@ func (b *binder) checkText(f field, text []byte, t *valuetype.Type, line int) {
 	switch isBoolean := rowfile.IsBoolean(text); {
 	case isBoolean && t.Accepts([]byte(yes)):
 		what, as = "a boolean", asJSON
-	case isBoolean || !spreadsheetNumber.Match(text) || !t.Accepts([]byte(zero)):
+	case isBoolean || !spreadsheetNumber().Match(text) || !t.Accepts([]byte(zero)):
 		return
 	}
 	b.asText = append(b.asText, f.column)

@@ -27,17 +27,24 @@ func Program(command string) func(program.Streams) *cli.Command {
 		delayFirstCollection()
 		return func(s program.Streams) *cli.Command { return client.New(name, s) }
 	}
+	delayFirstCollection()
 	return nil
 }
 
 // delayFirstCollection lets the heap grow twice as far before the first collection, unless GOGC is
-// set. The packages of the other commands allocate 1 MB before main, so a single request would
-// otherwise pay for a collection that the separate raft-client never starts.
+// set. The libraries and the commands allocate most of the usual 4 MB, so a single request would
+// otherwise pay for a collection.
 func delayFirstCollection() {
-	if os.Getenv("GOGC") == "" {
-		restore := func(percent int) { debug.SetGCPercent(percent) }
-		runtime.AddCleanup(new(*int), restore, debug.SetGCPercent(200))
+	const delayed = 201 // percent; no command sets this value
+	if os.Getenv("GOGC") != "" {
+		return
 	}
+	restore := func(usual int) {
+		if current := debug.SetGCPercent(usual); current != delayed {
+			debug.SetGCPercent(current) // the command has set its own
+		}
+	}
+	runtime.AddCleanup(new(*int), restore, debug.SetGCPercent(delayed))
 }
 
 // maxLinks is the number of symbolic links that programOf follows; Linux follows no more.

@@ -12,12 +12,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -186,11 +186,11 @@ func refuse(format string, args ...any) error {
 }
 
 // signature matches the beginning of a snapshot of package scripting or gomachine.
-var signature = regexp.MustCompile(`^(?:TLOCKLUA|tidelock go 1 ([\w-]+)\n)`)
+var signature = quote.Pattern(`^(?:TLOCKLUA|tidelock go 1 ([\w-]+)\n)`)
 
 // signerIn returns the machine that the beginning of a snapshot names, if any.
 func signerIn(head []byte) string {
-	found := signature.FindSubmatch(head)
+	found := signature().FindSubmatch(head)
 	if found == nil {
 		return ""
 	}

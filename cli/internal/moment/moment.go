@@ -9,11 +9,11 @@ package moment
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // Moment names a state of a machine. At most one field is set; the zero value names none.
@@ -65,7 +65,7 @@ func ParseTime(text string, now time.Time) (t time.Time, isRelative bool, err er
 
 // parseDuration is time.ParseDuration with days, which come first.
 func parseDuration(text string) (time.Duration, error) {
-	parts := withDays.FindStringSubmatch(text)
+	parts := withDays().FindStringSubmatch(text)
 	if parts == nil {
 		return time.ParseDuration(text)
 	}
@@ -73,7 +73,7 @@ func parseDuration(text string) (time.Duration, error) {
 	return time.ParseDuration(strings.Repeat(parts[1]+"h", 24) + parts[2])
 }
 
-var withDays = regexp.MustCompile(`^[-+]?([0-9.]+)d([0-9].*)?$`)
+var withDays = quote.Pattern(`^[-+]?([0-9.]+)d([0-9].*)?$`)
 
 func parseDate(text string) (time.Time, error) {
 	spelled := strings.ToUpper(text)

@@ -54,8 +54,10 @@ func Name(kind plugins.Kind, plugin, option string) string {
 
 // Variable returns the environment variable of a flag, for example RAFT_STORE_WAL_SEGMENT.
 func Variable(flag string) string {
-	return "RAFT_" + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(flag))
+	return "RAFT_" + strings.ToUpper(separators.Replace(flag))
 }
+
+var separators = strings.NewReplacer(".", "_", "-", "_")
 
 // Options returns the options of a plugin that are set, given the value of each flag.
 func Options(

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -60,18 +59,19 @@ type substitutes struct {
 	root     *cli.Command
 	self     string                  // the name of this program
 	commands map[string]*cli.Command // by the name of the other program
-	mention  *regexp.Regexp          // what makes it a path or a value, the program, the next word
 }
 
-// findSubstitutes returns the substitutes for Advice, or nil if a command line needs none. A
-// program is installed if it is in PATH or beside this one.
+// mention matches what makes the name of a program a path or a value, the name, and the next word.
+var mention = quote.Pattern(`(--[\w.-]+ |[\w/.=:@-])?(raft-client|raft-node)(\s+[\w.-]*\w)`)
+
+// findSubstitutes returns the substitutes for Advice, or nil if a command line needs none.
 func findSubstitutes(root *cli.Command, words []string) *substitutes {
 	client, called := root.Command("client"), args.Called(root, words)
 	isDirect := client != nil && len(called) > 1 && client.Command(called[1].Name) != nil
 	var groups []string
 	for _, name := range []string{"client", "node"} {
 		isPreferred := name == "client" && isDirect
-		if root.Command(name) != nil && (isPreferred || !isInstalled("raft-"+name)) {
+		if root.Command(name) != nil && (isPreferred || !IsInstalled("raft-"+name)) {
 			groups = append(groups, name)
 		}
 	}
@@ -89,7 +89,6 @@ func newSubstitutes(root *cli.Command, self string, groups ...string) *substitut
 	if len(s.commands) == 0 {
 		return nil
 	}
-	s.mention = regexp.MustCompile(`(--[\w.-]+ |[\w/.=:@-])?(raft-client|raft-node)(\s+[\w.-]*\w)`)
 	s.rename(self)
 	return s
 }
@@ -100,7 +99,8 @@ func (s *substitutes) rename(self string) {
 	}
 }
 
-func isInstalled(name string) bool {
+// IsInstalled reports whether a program is in PATH or beside this one.
+func IsInstalled(name string) bool {
 	if self, err := os.Executable(); err == nil {
 		if _, err := exec.LookPath(filepath.Join(filepath.Dir(self), name)); err == nil {
 			return true
@@ -113,10 +113,10 @@ func isInstalled(name string) bool {
 // nameOf returns the name of a program for messages.
 func nameOf(path string) string { return strings.TrimSuffix(filepath.Base(path), ".exe") }
 
-// replace rewrites a match of s.mention if it begins a command. A machine, host or directory may
+// replace rewrites a match of mention if it begins a command. A machine, host or directory may
 // have the name of a program too, so a subcommand or flag of that program must follow.
 func (s *substitutes) replace(match []byte) []byte {
-	parts := s.mention.FindStringSubmatch(string(match))
+	parts := mention().FindStringSubmatch(string(match))
 	c, word := s.commands[parts[2]], strings.TrimSpace(parts[3])
 	if c == nil || parts[1] != "" {
 		return match
@@ -143,7 +143,7 @@ func (a adviceWriter) Write(text []byte) (int, error) {
 	if !bytes.Contains(text, []byte("raft-")) {
 		return a.w.Write(text)
 	}
-	if _, err := a.w.Write(a.with.mention.ReplaceAllFunc(text, a.with.replace)); err != nil {
+	if _, err := a.w.Write(mention().ReplaceAllFunc(text, a.with.replace)); err != nil {
 		return 0, err
 	}
 	return len(text), nil

@@ -2,9 +2,9 @@ package program
 
 import (
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -47,19 +47,21 @@ const (
 )
 
 // foreign matches the variables that Kubernetes sets for a service whose name begins with raft.
-var foreign = regexp.MustCompile(`^RAFT_.*SERVICE_(HOST|PORT)|^RAFT_(.*_)?PORT(_|$)`)
+var foreign = quote.Pattern(`^RAFT_.*SERVICE_(HOST|PORT)|^RAFT_(.*_)?PORT(_|$)`)
 
 // warn prints a warning for each variable that begins with RAFT_ and that no program reads.
 func warn(w io.Writer, root *cli.Command, environment []string) {
-	known := slices.Concat(Variables(root), variables, flagless)
+	common := slices.Concat(variables, flagless)
+	known := sync.OnceValue(func() []string { return slices.Concat(Variables(root), common) })
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(name, "RAFT_") || slices.Contains(known, name) ||
-			strings.HasPrefix(name, LockMark) || foreign.MatchString(name) || isOfPlugin(name, known) {
+		if !strings.HasPrefix(name, "RAFT_") || slices.Contains(common, name) ||
+			slices.Contains(known(), name) || strings.HasPrefix(name, LockMark) ||
+			foreign().MatchString(name) || isOfPlugin(name, known()) {
 			continue
 		}
 		quote.Fprintf(w, "%s: warning: unknown environment variable %s; did you mean %s?\n",
-			root.Name, name, args.Nearest(name, known))
+			root.Name, name, args.Nearest(name, known()))
 	}
 }
 

@@ -156,6 +156,9 @@ func Run(ctx context.Context, s Streams, root *cli.Command, words []string) exit
 	typed, line, err := args.Read(top, words, os.LookupEnv)
 	if err == nil {
 		app.Metadata = map[string]any{lineKey: typed}
+		if called := args.Called(top, typed); len(called) > 1 {
+			app.Commands = called[1:2] // the library formats the flags of each command that it gets
+		}
 		line, app.Writer = withFullHelp(line, app.Writer)
 		var helpErr error
 		app.CommandNotFound = func(c *cli.Context, topic string) { helpErr = argumentHelp(c, topic) }

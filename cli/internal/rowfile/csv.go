@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
@@ -75,14 +75,14 @@ func (r *Reader) record(line []byte) error {
 const maxLabel = 64
 
 // summary matches what spreadsheets and database shells write below a table.
-var summary = regexp.MustCompile(`(?i)^((grand |sub-?|overall )?(totals?|sum)|average|` +
+var summary = quote.Pattern(`(?i)^((grand |sub-?|overall )?(totals?|sum)|average|` +
 	`(gesamt|zwischen)?summe|gesamt(ergebnis)?|ergebnis|total g[eé]n[eé]ral|totale|totaal|somme|` +
 	`suma|soma|summa|razem|итого|всего|合计|合計|总计|総計|\(\d+ rows?\))\s*(:|\(.*\))?$`)
 
 // Summary returns the line and the label of the last row of CSV so far if it looks like a total,
 // and else zero.
 func (r *Reader) Summary() (line int, label string) {
-	if len(r.label) > maxLabel || !summary.Match(r.label) {
+	if len(r.label) > maxLabel || !summary().Match(r.label) {
 		return 0, ""
 	}
 	return r.labelLine, string(r.label)

@@ -11,7 +11,6 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
@@ -127,7 +127,7 @@ func hiddenFormula(text []byte) int {
 }
 
 // negativeNumber matches text that begins as a formula may, but that spreadsheets read as a number.
-var negativeNumber = regexp.MustCompile(`^-([0-9]+\.?[0-9]*|\.[0-9]+)([eE][-+]?[0-9]{1,2})?$`)
+var negativeNumber = quote.Pattern(`^-([0-9]+\.?[0-9]*|\.[0-9]+)([eE][-+]?[0-9]{1,2})?$`)
 
 // looksLikeFormula reports whether a spreadsheet may compute a cell, if apostrophes and spaces at
 // its beginning are ignored. Counting the apostrophes makes it possible to remove the added one.

@@ -167,7 +167,7 @@ func (t *table) format(column int, field []byte) (err error) {
 		}
 	default:
 		text, _ := TextOf(field)
-		if looksLikeFormula(string(text)) && !negativeNumber.Match(text) {
+		if looksLikeFormula(string(text)) && !negativeNumber().Match(text) {
 			t.cell = append(t.cell, '\'')
 		}
 		t.cell = append(t.cell, text...)

@@ -2,11 +2,11 @@ package types
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/definitions"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
@@ -15,10 +15,10 @@ import (
 const width = 100
 
 var (
-	identifier = regexp.MustCompile(`^[A-Za-z_]\w*$`)
-	word       = regexp.MustCompile(`[A-Za-z0-9]+`)
-	hump       = regexp.MustCompile(`([a-z0-9])([A-Z])`)
-	acronym    = regexp.MustCompile(`([A-Z])([A-Z][a-z])`)
+	identifier = quote.Pattern(`^[A-Za-z_]\w*$`)
+	word       = quote.Pattern(`[A-Za-z0-9]+`)
+	hump       = quote.Pattern(`([a-z0-9])([A-Z])`)
+	acronym    = quote.Pattern(`([A-Z])([A-Z][a-z])`)
 )
 
 // direction says who makes a value. An argument has a wider type than a result.
@@ -124,7 +124,7 @@ func hasPages(f definitions.Function) bool {
 
 // wordsOf splits a name at everything but letters and digits. The first word begins with a letter.
 func wordsOf(name string) []string {
-	words := word.FindAllString(name, -1)
+	words := word().FindAllString(name, -1)
 	if len(words) == 0 || words[0][0] <= '9' {
 		return append([]string{"n"}, words...)
 	}
@@ -145,7 +145,7 @@ func camelCase(name string) string {
 }
 
 func snakeCase(name string) string {
-	name = hump.ReplaceAllString(acronym.ReplaceAllString(name, "${1}_$2"), "${1}_$2")
+	name = hump().ReplaceAllString(acronym().ReplaceAllString(name, "${1}_$2"), "${1}_$2")
 	return strings.ToLower(strings.Join(wordsOf(name), "_"))
 }
 

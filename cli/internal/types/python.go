@@ -156,7 +156,7 @@ func (py *python) method(g signature, name, verb string, isAsync bool) string {
 	}
 	for _, o := range pythonOptions[verb] {
 		name := locals.take(o.name)
-		py.use(word.FindString(o.annotation))
+		py.use(word().FindString(o.annotation))
 		parameters = append(parameters, name+": "+o.annotation+" = None")
 		args = append(args, o.target+"="+name)
 	}

@@ -95,7 +95,7 @@ func (py *python) typedDict(name, doc string, bases []string, fields []valuetype
 // with a capital could hide a type, and Python changes one that begins with two underscores.
 func (py *python) areAttributes(fields []valuetype.Field) bool {
 	return !slices.ContainsFunc(fields, func(f valuetype.Field) bool {
-		return !identifier.MatchString(f.Name) || f.Name[0] < 'a' || py.module[f.Name]
+		return !identifier().MatchString(f.Name) || f.Name[0] < 'a' || py.module[f.Name]
 	})
 }
 

@@ -196,7 +196,7 @@ func (ts *typeScript) dictionary(s valuetype.Shape, d direction) (list []string)
 func (ts *typeScript) members(fields []valuetype.Field, d direction) (list []string) {
 	for _, f := range fields {
 		name, t := f.Name, f.Type
-		if !identifier.MatchString(name) {
+		if !identifier().MatchString(name) {
 			name = quoted(name)
 		}
 		if t.IsOptional() {

@@ -10,7 +10,7 @@ import (
 // constantCalls are functions whose result is as good as a constant: errors and tables.
 var constantCalls = []string{
 	"errors.New", "fmt.Errorf", "regexp.MustCompile", "crc32.MakeTable", "crc64.MakeTable",
-	"strings.NewReplacer", "reflect.TypeFor",
+	"strings.NewReplacer", "reflect.TypeFor", "quote.Pattern",
 	"declareCause", // a row of the table of findings, in transport/api/diagnose
 }
 

@@ -17,9 +17,10 @@ import (
 	"fmt"
 	"hash/crc64"
 	"math/bits"
-	"regexp"
 	"slices"
 	"strconv"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // The offsets in the package comment.
@@ -34,13 +35,13 @@ var ErrMismatch = errors.New("the content does not match its checksum")
 
 // marks matches the name of the checksum anywhere, or its value at its place under any name. Damage
 // to only one of the two cannot make a file pass for one without a checksum.
-var marks = regexp.MustCompile(`"crc64"\s*:|^\{"(?s:.{5})":"[0-9a-f]{16}",`)
+var marks = quote.Pattern(`"crc64"\s*:|^\{"(?s:.{5})":"[0-9a-f]{16}",`)
 
 // Add returns a JSON object with a checksum. The object begins with its brace, and has a member.
 func Add(object []byte) []byte { return append(header(object[1:]), object[1:]...) }
 
 // Has reports whether content has a checksum, right or wrong.
-func Has(content []byte) bool { return marks.Match(content) }
+func Has(content []byte) bool { return marks().Match(content) }
 
 // Strip checks the checksum, and returns the object without it. It returns content that has none
 // unchanged. Errors: ErrMismatch.

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 const (
@@ -26,7 +28,7 @@ const (
 )
 
 // publicHeader matches the names of headers whose values are no secrets, and which scripts read.
-var publicHeader = regexp.MustCompile(`(?i)^(content-type|user-agent|accept(-.*)?|.*version)$`)
+var publicHeader = quote.Pattern(`(?i)^(content-type|user-agent|accept(-.*)?|.*version)$`)
 
 // redactor removes the parts of a service's URL and the values of its headers from a text. The
 // error pages of servers and proxies quote them, and a script may show an answer to anyone.
@@ -52,7 +54,7 @@ func (s *Service) redactorFor(h http.Header) (*redactor, error) {
 // secretsIn returns the values of headers, also without a scheme such as Bearer, in sorted order.
 func secretsIn(h http.Header) (secrets []string) {
 	for name, values := range h {
-		if publicHeader.MatchString(name) {
+		if publicHeader().MatchString(name) {
 			continue
 		}
 		for _, v := range values {
@@ -148,7 +150,7 @@ var entities = map[rune]string{
 }
 
 // jsonScalar matches a string, number or literal of valid JSON.
-var jsonScalar = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[^\s"{}\[\],:]+`)
+var jsonScalar = quote.Pattern(`"(?:[^"\\]|\\.)*"|[^\s"{}\[\],:]+`)
 
 // redact replaces the parts in a text. In a JSON object or array, a value that this would make
 // invalid, such as a number, becomes a string, so that a script can still decode the text.
@@ -158,7 +160,7 @@ func (r *redactor) redact(text []byte) []byte {
 		!json.Valid(text) {
 		return clean
 	}
-	clean = jsonScalar.ReplaceAllFunc(text, func(value []byte) []byte {
+	clean = jsonScalar().ReplaceAllFunc(text, func(value []byte) []byte {
 		if value = r.replace(value); json.Valid(value) {
 			return value
 		}

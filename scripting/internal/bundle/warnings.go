@@ -2,9 +2,10 @@ package bundle
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // WarningNames has the name of each warning about a script. A name never changes its meaning, since
@@ -23,8 +24,8 @@ var WarningNames = []string{
 }
 
 var (
-	named  = regexp.MustCompile(` \[([a-z0-9-]+)\]$`)
-	ignore = regexp.MustCompile(`--+ *tidelock: *ignore +([a-z0-9-]+(?: *, *[a-z0-9-]+)*)`)
+	named  = quote.Pattern(` \[([a-z0-9-]+)\]$`)
+	ignore = quote.Pattern(`--+ *tidelock: *ignore +([a-z0-9-]+(?: *, *[a-z0-9-]+)*)`)
 )
 
 // Warn returns a warning. Its message ends with its name in brackets.
@@ -34,7 +35,7 @@ func Warn(name, file string, line int, message string) *ScriptError {
 
 // NameOf returns the name of a warning with a message, or an empty string if it is none.
 func NameOf(message string) string {
-	if found := named.FindStringSubmatch(message); found != nil &&
+	if found := named().FindStringSubmatch(message); found != nil &&
 		slices.Contains(WarningNames, found[1]) {
 		return found[1]
 	}
@@ -61,7 +62,7 @@ func IgnoresOf(file string, text []byte) Ignores {
 		}
 		var open []string
 		for n, line := range bytes.Split(f.Text, []byte("\n")) {
-			if found := ignore.FindSubmatch(line); found != nil {
+			if found := ignore().FindSubmatch(line); found != nil {
 				open = append(open, strings.Fields(strings.ReplaceAll(string(found[1]), ",", " "))...)
 			}
 			if bytes.HasPrefix(bytes.TrimSpace(line), []byte("--")) {

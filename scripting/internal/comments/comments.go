@@ -9,11 +9,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
@@ -26,16 +26,16 @@ const maxDoc = 2000
 const constant = `(-?[\d.]+|true|false|"[^"\\]*"|'[^'"\\]*')`
 
 var (
-	directive = regexp.MustCompile(`(?m)(^|\r)[ \t]*--+ *tidelock: *check types[ \t]*(\r|$)`)
-	keyword   = regexp.MustCompile(`\bfunction\b[\s\w.:]*\(`)
-	parameter = regexp.MustCompile(`^---\s*@param\s+([\w.]+)(\??)(.*)`)
-	result    = regexp.MustCompile(`^---\s*@return\s(.*)`)
-	stated    = regexp.MustCompile(`\s*\(default:? ` + constant + `\)$`)
-	assigned  = regexp.MustCompile(`^(?:local )?(\w+) *= *(\w+) or ` + constant + `\s*(?:--.*)?$`)
+	directive = quote.Pattern(`(?m)(^|\r)[ \t]*--+ *tidelock: *check types[ \t]*(\r|$)`)
+	keyword   = quote.Pattern(`\bfunction\b[\s\w.:]*\(`)
+	parameter = quote.Pattern(`^---\s*@param\s+([\w.]+)(\??)(.*)`)
+	result    = quote.Pattern(`^---\s*@return\s(.*)`)
+	stated    = quote.Pattern(`\s*\(default:? ` + constant + `\)$`)
+	assigned  = quote.Pattern(`^(?:local )?(\w+) *= *(\w+) or ` + constant + `\s*(?:--.*)?$`)
 )
 
 // HasDirective reports whether a file has the line Directive.
-func HasDirective(text []byte) bool { return directive.Match(text) }
+func HasDirective(text []byte) bool { return directive().Match(text) }
 
 // File is the lines of a source file.
 type File []string
@@ -74,7 +74,7 @@ func (f File) AnnotateWith(names *valuetype.Names, fn *core.Function) (problems 
 	for lo > 0 && isComment(f[lo-1]) {
 		lo--
 	}
-	if len(keyword.FindAllString(f[hi], 2)) > 1 {
+	if len(keyword().FindAllString(f[hi], 2)) > 1 {
 		if strings.Contains(strings.Join(f[lo:hi], ""), "@param") {
 			return []Problem{{fn.Line, "an annotated function must be the only one in its line"}}
 		}
@@ -100,7 +100,7 @@ func (f File) Explain(
 	if !isComment(line) || annotate(names, &fn, line) != nil {
 		return "the annotation is ignored: " + p.Message
 	}
-	found := parameter.FindStringSubmatch(line)
+	found := parameter().FindStringSubmatch(line)
 	if found == nil || isChecked(fn.Annotation(slices.Index(fn.Parameters, found[1])).Type) {
 		return ""
 	}
@@ -111,11 +111,11 @@ func (f File) Explain(
 
 // annotate adds the annotation in a line, if there is one.
 func annotate(names *valuetype.Names, fn *core.Function, line string) (err error) {
-	if found := result.FindStringSubmatch(line); found != nil && fn.Result.Type == "" {
+	if found := result().FindStringSubmatch(line); found != nil && fn.Result.Type == "" {
 		fn.Result, err = annotation(names, found[1], false)
 		return err
 	}
-	found := parameter.FindStringSubmatch(line)
+	found := parameter().FindStringSubmatch(line)
 	if found == nil {
 		return nil
 	}
@@ -131,7 +131,7 @@ func annotate(names *valuetype.Names, fn *core.Function, line string) (err error
 func annotation(names *valuetype.Names, text string, isOptional bool) (core.Annotation, error) {
 	var a core.Annotation
 	t, doc, err := names.Parse(text)
-	if found := stated.FindStringSubmatch(doc); found != nil {
+	if found := stated().FindStringSubmatch(doc); found != nil {
 		doc, a.Default = strings.TrimSuffix(doc, found[0]), toJSON(found[1])
 	}
 	a.Doc = clip(strings.TrimLeft(doc, "# \t"))
@@ -160,7 +160,7 @@ func (f File) findDefaults(fn *core.Function) {
 		if body = cmp.Or(body, indentation(line)); indentation(line) != body {
 			continue
 		}
-		if found := assigned.FindStringSubmatch(text); found != nil && found[1] == found[2] {
+		if found := assigned().FindStringSubmatch(text); found != nil && found[1] == found[2] {
 			if i := slices.Index(fn.Parameters, found[1]); i >= 0 {
 				fn.Annotations[i].Default = cmp.Or(fn.Annotations[i].Default, toJSON(found[3]))
 			}
@@ -185,7 +185,7 @@ func prose(lines []string) string {
 	for _, line := range lines {
 		text := strings.TrimSpace(strings.TrimLeft(line, "- \t"))
 		if !strings.HasPrefix(text, "@") && !strings.HasPrefix(text, "tidelock: ignore ") &&
-			!directive.MatchString(line) {
+			!directive().MatchString(line) {
 			kept = append(kept, text)
 		}
 	}

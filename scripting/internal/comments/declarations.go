@@ -2,9 +2,9 @@ package comments
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
@@ -13,11 +13,11 @@ import (
 const maxInherited = 8
 
 var (
-	declared = regexp.MustCompile(
+	declared = quote.Pattern(
 		`^---\s*@(class|alias)\s+(?:\([\w, ]*\)\s*)?([A-Za-z_]\w*(?:\.\w+)*)\s*(.*)`)
-	field       = regexp.MustCompile(`^---\s*@field\s+(.*)`)
-	scope       = regexp.MustCompile(`^(?:public|protected|private|package)\s+(\S+\s+[^\s#].*)`)
-	alternative = regexp.MustCompile(`^---\s*\|[>+]?\s*(?:'("[^"']*")'|(.*))`)
+	field       = quote.Pattern(`^---\s*@field\s+(.*)`)
+	scope       = quote.Pattern(`^(?:public|protected|private|package)\s+(\S+\s+[^\s#].*)`)
+	alternative = quote.Pattern(`^---\s*\|[>+]?\s*(?:'("[^"']*")'|(.*))`)
 )
 
 // Declarations are the classes and aliases in all files of a script.
@@ -87,7 +87,7 @@ func (ds *Declarations) declare(module string, f File) (list []*declaration) {
 		line = strings.TrimSpace(line)
 		if !isComment(line) {
 			d, docStart = nil, i+1
-		} else if found := declared.FindStringSubmatch(line); found != nil {
+		} else if found := declared().FindStringSubmatch(line); found != nil {
 			d = &declaration{name: found[2], module: module, isClass: found[1] == "class",
 				head: part{i + 1, found[3]}}
 			err := ds.Names.Declare(d.name, prose(f[docStart:i]))
@@ -112,7 +112,7 @@ func (d *declaration) continuation(line string) (text string, ok bool) {
 	if d.isClass {
 		pattern = field
 	}
-	found := pattern.FindStringSubmatch(line)
+	found := pattern().FindStringSubmatch(line)
 	if found == nil {
 		return "", false
 	}
@@ -188,7 +188,7 @@ func (ds *Declarations) parents(d *declaration) (list []*valuetype.Type) {
 func (ds *Declarations) fields(d *declaration) (list []valuetype.Field) {
 	for _, p := range d.parts {
 		f, err := ds.Names.ParseField(p.text)
-		if found := scope.FindStringSubmatch(p.text); err != nil && found != nil {
+		if found := scope().FindStringSubmatch(p.text); err != nil && found != nil {
 			f, err = ds.Names.ParseField(found[1]) // a field may also be called public
 		}
 		ds.ignore(d, p, err)

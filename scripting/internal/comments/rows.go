@@ -3,25 +3,25 @@ package comments
 import (
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/yuin/gopher-lua/ast"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
 var (
-	typeLine       = regexp.MustCompile(`^---\s*@type\s+(.*)`)
-	trailingType   = regexp.MustCompile(`\s---\s*@type\s+(.*)`)
-	collectionType = regexp.MustCompile(`^\s*tidelock\.(Map|Value)\s*<`)
-	anyRowType     = regexp.MustCompile(`tidelock\.(Map|Value)\s*<`)
+	typeLine       = quote.Pattern(`^---\s*@type\s+(.*)`)
+	trailingType   = quote.Pattern(`\s---\s*@type\s+(.*)`)
+	collectionType = quote.Pattern(`^\s*tidelock\.(Map|Value)\s*<`)
+	anyRowType     = quote.Pattern(`tidelock\.(Map|Value)\s*<`)
 )
 
 // MayHaveRowTypes reports whether RowTypes can find anything in a source.
-func MayHaveRowTypes(text []byte) bool { return anyRowType.Match(text) }
+func MayHaveRowTypes(text []byte) bool { return anyRowType().Match(text) }
 
 // RowType is tidelock.Map<T> or tidelock.Value<T> in the ---@type of a call's result, as in:
 //
@@ -54,7 +54,7 @@ func (ds *Declarations) RowTypes(text []byte) (found []RowType) {
 		}
 		list, at := lines.typeComment(line)
 		for i, item := range splitTypes(list) {
-			if i < len(values) && isPlainCall(values[i]) && collectionType.MatchString(item) {
+			if i < len(values) && isPlainCall(values[i]) && collectionType().MatchString(item) {
 				found = append(found, ds.rowType(values, i, item, at))
 			}
 		}
@@ -80,7 +80,7 @@ func isDirect(e ast.Expr) bool {
 
 // rowType reads the type of value i of an assignment.
 func (ds *Declarations) rowType(values []ast.Expr, i int, text string, line int) RowType {
-	call, head := values[i].(*ast.FuncCallExpr), collectionType.FindStringSubmatch(text)
+	call, head := values[i].(*ast.FuncCallExpr), collectionType().FindStringSubmatch(text)
 	r := RowType{
 		IsDirect: isDirect(call), CallLine: call.Line(), Line: line, IsValue: head[1] == "Value",
 	}
@@ -114,11 +114,11 @@ func (f File) typeComment(line int) (text string, at int) {
 	if line < 1 || line > len(f) {
 		return "", 0
 	}
-	if found := trailingType.FindStringSubmatch(f[line-1]); found != nil {
+	if found := trailingType().FindStringSubmatch(f[line-1]); found != nil {
 		return found[1], line
 	}
 	for at = line - 1; at > 0 && isComment(f[at-1]); at-- {
-		if found := typeLine.FindStringSubmatch(strings.TrimSpace(f[at-1])); found != nil {
+		if found := typeLine().FindStringSubmatch(strings.TrimSpace(f[at-1])); found != nil {
 			return found[1], at
 		}
 	}

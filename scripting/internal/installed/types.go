@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
@@ -37,7 +37,7 @@ type typedFunction struct {
 // keepNulls matches a use of json.keep_nulls. Any function of such a script may see the nulls in
 // its arguments, so a null must have the declared type. Otherwise a caller could clear a field that
 // the type of a patch leaves out.
-var keepNulls = regexp.MustCompile(`[.'"]keep_nulls\b`)
+var keepNulls = quote.Pattern(`[.'"]keep_nulls\b`)
 
 // newTypeTable returns nil for a script without comments.Directive.
 func newTypeTable(s *script.Script, text []byte) *typeTable {
@@ -46,7 +46,7 @@ func newTypeTable(s *script.Script, text []byte) *typeTable {
 	}
 	table := &typeTable{{}, {}}
 	parsed := map[string]*valuetype.Type{}
-	keepsNulls := s.Rules.KeptNulls && keepNulls.Match(text)
+	keepsNulls := s.Rules.KeptNulls && keepNulls().Match(text)
 	r := newDescriber(s, text)
 	for _, f := range r.describe().Functions {
 		typed, kind, signature := &typedFunction{Function: f}, script.Command, s.Commands[f.Name]

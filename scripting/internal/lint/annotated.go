@@ -1,18 +1,18 @@
 package lint
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/yuin/gopher-lua/ast"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // This file brings the declared types into a flow: those of rows, parameters, results and locals.
 
-var typeComment = regexp.MustCompile(`(?:^|\s)---\s*@type\s+(.*)`)
+var typeComment = quote.Pattern(`(?:^|\s)---\s*@type\s+(.*)`)
 
 // signature has the types in the comment of a function. Those that no rule can use are nil.
 type signature struct {
@@ -88,10 +88,10 @@ func (w *flow) typeOfLocal(t *tree, v *variable) *declared {
 	if !strings.HasPrefix(strings.TrimSpace(line), "local "+v.name) {
 		return nil
 	}
-	found := typeComment.FindStringSubmatch(line)
+	found := typeComment().FindStringSubmatch(line)
 	above := strings.TrimSpace(string(t.lineAbove(s)))
 	if found == nil && strings.HasPrefix(above, "--") {
-		found = typeComment.FindStringSubmatch(above)
+		found = typeComment().FindStringSubmatch(above)
 	}
 	if found == nil {
 		return nil

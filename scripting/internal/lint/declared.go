@@ -1,11 +1,11 @@
 package lint
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
@@ -14,10 +14,10 @@ import (
 const maxTypeName = 80 // characters of a type in a message
 
 var (
-	childClass = regexp.MustCompile(`(?m)^\s*---\s*@class\s+(?:\([\w, ]*\)\s*)?([\w.]+)\s*:`)
+	childClass = quote.Pattern(`(?m)^\s*---\s*@class\s+(?:\([\w, ]*\)\s*)?([\w.]+)\s*:`)
 
 	// An editor adds the fields of a table to the class that is declared directly above it.
-	tableClass = regexp.MustCompile(`(?m)^\s*---\s*@class\s+(?:\([\w, ]*\)\s*)?([\w.]+).*\n` +
+	tableClass = quote.Pattern(`(?m)^\s*---\s*@class\s+(?:\([\w, ]*\)\s*)?([\w.]+).*\n` +
 		`(?:[ \t]*--.*\n)*[ \t]*(?:local\s+)?[\w.]+\s*=\s*(?:\{|setmetatable\b)`)
 )
 
@@ -67,12 +67,12 @@ func newDeclarations(files []bundle.File) *declarations {
 		ds.isPartial[name] = len(problems) > 0
 	}
 	for _, f := range files {
-		for _, found := range tableClass.FindAllSubmatch(f.Text, -1) {
+		for _, found := range tableClass().FindAllSubmatch(f.Text, -1) {
 			ds.isPartial[string(found[1])] = true
 		}
 	}
 	for _, f := range files {
-		for _, found := range childClass.FindAllSubmatch(f.Text, -1) {
+		for _, found := range childClass().FindAllSubmatch(f.Text, -1) {
 			for _, name := range ds.parse(string(found[1])).fields {
 				ds.inherited[name] = true
 			}

@@ -1,18 +1,18 @@
 package lint
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/yuin/gopher-lua/ast"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
-var rowTypeComment = regexp.MustCompile(`--+\s*@type\s.*tidelock\.(Map|Value)\s*<`)
+var rowTypeComment = quote.Pattern(`--+\s*@type\s.*tidelock\.(Map|Value)\s*<`)
 
 // checkRowTypes looks for the type of a collection in a comment that does not bind it: the next
 // statement declares collections, and none of them has a type.
@@ -26,7 +26,7 @@ func (c *checker) checkRowTypes(t *tree) {
 	}
 	untyped := c.untypedByLine(t)
 	for i, line := range t.comments {
-		if isRead[i+1] || !rowTypeComment.MatchString(line) {
+		if isRead[i+1] || !rowTypeComment().MatchString(line) {
 			continue
 		}
 		code := i + slices.IndexFunc(t.comments[i:], func(line string) bool {

@@ -2,15 +2,15 @@ package lint
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
-var refusedOption = regexp.MustCompile(`^([\w.]+) has no option '(\w+)'`)
+var refusedOption = quote.Pattern(`^([\w.]+) has no option '(\w+)'`)
 
 // NameVersions returns the errors of loading a script in a version of the language. One about an
 // option that a version up to newest has added names that version. The interpreter cannot say so,
@@ -18,7 +18,7 @@ var refusedOption = regexp.MustCompile(`^([\w.]+) has no option '(\w+)'`)
 func NameVersions(errs []*bundle.ScriptError, version, newest uint32) []*bundle.ScriptError {
 	errs = slices.Clone(errs)
 	for i, err := range errs {
-		found := refusedOption.FindStringSubmatch(err.Message)
+		found := refusedOption().FindStringSubmatch(err.Message)
 		for later := version + 1; found != nil && later <= newest; later++ {
 			g := language.SignatureIn(&language.Signature{Name: found[1]}, lua.RulesOf(later))
 			if g != nil && slices.Contains(g.Options, found[2]) {

@@ -2,11 +2,11 @@ package rowtype
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
@@ -58,13 +58,13 @@ const (
 	maxShownType = 200
 )
 
-var identifier = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+var identifier = quote.Pattern(`^[A-Za-z_]\w*$`)
 
 // misfit puts the cause into words, and returns the steps of that.
 func (c cause) misfit() (_ *Misfit, steps int) {
 	m := &Misfit{}
 	for _, key := range slices.Backward(c.path) {
-		if len(key.Bytes) <= maxShownText && identifier.Match(key.Bytes) {
+		if len(key.Bytes) <= maxShownText && identifier().Match(key.Bytes) {
 			m.path += "." + string(key.Bytes)
 		} else {
 			m.path += "[" + show(key) + "]"
@@ -84,7 +84,7 @@ func (c cause) misfit() (_ *Misfit, steps int) {
 		m.problem = "must have the key " + show(c.got)
 	case missingField:
 		steps += len(c.table.fields)
-		m.problem = "must have the key " + quote([]byte(c.firstMissing()))
+		m.problem = "must have the key " + quoteText([]byte(c.firstMissing()))
 	}
 	return m, steps
 }
@@ -117,7 +117,7 @@ func show(t value.Token) string {
 	case value.Number:
 		return strconv.FormatFloat(t.Number, 'g', 16, 64)
 	case value.String:
-		return quote(t.Bytes)
+		return quoteText(t.Bytes)
 	case value.Array:
 		if t.Len > 0 {
 			return "a list"
@@ -126,9 +126,9 @@ func show(t value.Token) string {
 	return "a table"
 }
 
-// quote quotes the beginning of a string. strconv.Quote would depend on the tables of Unicode,
+// quoteText quotes the beginning of a string. strconv.Quote would depend on the tables of Unicode,
 // which differ between versions of Go.
-func quote(text []byte) string {
+func quoteText(text []byte) string {
 	beginning := text[:min(len(text), 4*maxShownText)]
 	return fmt.Sprintf("%+.*q", maxShownText, beginning)
 }

@@ -2,8 +2,9 @@ package valuetype
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // MaxNamedParts is MaxParts for Names.Parse. It also bounds the fields of a class, and the
@@ -14,8 +15,8 @@ const MaxNamedParts = 1024
 const maxFields = 1 << 16
 
 var (
-	dotted        = regexp.MustCompile(`^[A-Za-z_]\w*(\.\w+)*`)
-	constantValue = regexp.MustCompile(`^(true|false|0|-?[1-9]\d{0,14})\b`)
+	dotted        = quote.Pattern(`^[A-Za-z_]\w*(\.\w+)*`)
+	constantValue = quote.Pattern(`^(true|false|0|-?[1-9]\d{0,14})\b`)
 )
 
 // Names has the types that a script declares with ---@class and ---@alias. Declare all names, then
@@ -52,7 +53,7 @@ type Field struct {
 // Declare adds a name, which stands for any until it is defined.
 func (n *Names) Declare(name, doc string) error {
 	switch {
-	case slices.Contains(basicNames, name) || constantValue.MatchString(name):
+	case slices.Contains(basicNames, name) || constantValue().MatchString(name):
 		return fmt.Errorf("%s is a built-in type", name)
 	case n.types[name] != nil:
 		return fmt.Errorf("%s is declared twice", name)
@@ -219,7 +220,7 @@ func (p *parser) extended() *Type {
 	if p.names == nil {
 		return nil
 	}
-	if text := p.match(constantValue); text != "" {
+	if text := p.match(constantValue()); text != "" {
 		return &Type{kind: constant, name: text}
 	}
 	if p.accept("{") {
@@ -241,7 +242,7 @@ func (p *parser) extended() *Type {
 		return p.tuple()
 	}
 	start := p.rest
-	name := p.match(dotted)
+	name := p.match(dotted())
 	if t := p.names.types[name]; t != nil {
 		return t
 	}
@@ -284,7 +285,7 @@ func (p *parser) page() *Type {
 
 func (p *parser) fieldName() (f Field, isOptional bool) {
 	if !p.accept("[") {
-		if f.Name = p.match(identifier); f.Name == "" {
+		if f.Name = p.match(identifier()); f.Name == "" {
 			p.fail("a field needs a name")
 		}
 		return f, p.accept("?")

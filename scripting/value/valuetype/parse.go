@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // MaxParts is the maximum number of names, strings and pairs of brackets in a type. It bounds the
@@ -13,8 +15,8 @@ const MaxParts = 64
 
 var (
 	basicNames = []string{"any", "nil", "boolean", "integer", "number", "string", "table"}
-	identifier = regexp.MustCompile(`^[A-Za-z_]\w{0,63}`)
-	quoted     = regexp.MustCompile(`^("[^"]*"|'[^']*')`)
+	identifier = quote.Pattern(`^[A-Za-z_]\w{0,63}`)
+	quoted     = quote.Pattern(`^("[^"]*"|'[^']*')`)
 )
 
 // Parse parses the type at the beginning of text, and returns the text after it.
@@ -84,10 +86,10 @@ func (p *parser) primary() *Type {
 	if p.accept("{") {
 		return p.record()
 	}
-	if text := p.match(quoted); text != "" {
+	if text := p.match(quoted()); text != "" {
 		return &Type{kind: literal, name: text[1 : len(text)-1]}
 	}
-	name := p.match(identifier)
+	name := p.match(identifier())
 	switch {
 	case name == "table" && p.accept("<"):
 		key := p.union()
@@ -105,7 +107,7 @@ func (p *parser) primary() *Type {
 func (p *parser) record() *Type {
 	t := &Type{kind: record}
 	for more := true; more; more = p.accept(",") {
-		name, isOptional := p.match(identifier), p.accept("?")
+		name, isOptional := p.match(identifier()), p.accept("?")
 		if name == "" || slices.Contains(t.names, name) {
 			p.fail("each field needs a name of its own")
 		}

@@ -67,7 +67,7 @@ func (t *Type) String() string {
 	case basic, constant, named:
 		return t.name
 	case literal:
-		return quote(t.name)
+		return quoteText(t.name)
 	case array:
 		if t.parts[0].kind == union {
 			return "(" + t.parts[0].String() + ")[]"
@@ -93,7 +93,7 @@ func (t *Type) String() string {
 	return strings.Join(list, "|")
 }
 
-func quote(text string) string {
+func quoteText(text string) string {
 	if strings.Contains(text, `"`) {
 		return "'" + text + "'"
 	}
@@ -101,10 +101,10 @@ func quote(text string) string {
 }
 
 func fieldKey(name string) string {
-	if name != "" && identifier.FindString(name) == name {
+	if name != "" && identifier().FindString(name) == name {
 		return name
 	}
-	return "[" + quote(name) + "]"
+	return "[" + quoteText(name) + "]"
 }
 
 // OrNil returns the type t?.

@@ -3,7 +3,6 @@ package diagnose
 import (
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -154,14 +153,14 @@ func run(format string, args ...any) Step {
 func look(format string, args ...any) Step { return run(format, args...).as(actLook) }
 
 // placeholder matches the placeholder in a word of a format.
-var placeholder = regexp.MustCompile(`[A-Z][A-Z_:]+$`)
+var placeholder = quote.Pattern(`[A-Z][A-Z_:]+$`)
 
 // words formats each word of a format by itself, and returns the placeholders among them.
 func words(format string, args []any) (list, fill []string) {
 	for word := range strings.FieldsSeq(format) {
 		n := strings.Count(word, "%")
 		list, args = append(list, fmt.Sprintf(word, args[:n]...)), args[n:]
-		if name := placeholder.FindString(word); name != "" && !slices.Contains(fill, name) {
+		if name := placeholder().FindString(word); name != "" && !slices.Contains(fill, name) {
 			fill = append(fill, name)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"flag"
 	"io"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/pluginflags"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 const assumeIdle = "assume-idle"
@@ -138,13 +138,13 @@ func Of(c *cli.Context, env connect.Env, path string, own *connect.Options) (s S
 // from the context data. An address has one only after a scheme.
 func pathIn(c *cli.Context) string {
 	from := c.String("from")
-	if strings.ContainsAny(from, "/"+string(filepath.Separator)) && !withScheme.MatchString(from) {
+	if strings.ContainsAny(from, "/"+string(filepath.Separator)) && !withScheme().MatchString(from) {
 		return from
 	}
 	return ""
 }
 
-var withScheme = regexp.MustCompile(`(?i)^[^/]*\b(https?|tcp)://`)
+var withScheme = quote.Pattern(`(?i)^[^/]*\b(https?|tcp)://`)
 
 // connectTo returns the options that raft-client would have with only --endpoints or --context. The
 // other flags of the command are about the cluster that is restored.

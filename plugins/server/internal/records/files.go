@@ -6,11 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -34,11 +34,11 @@ const (
 )
 
 var (
-	smallName    = regexp.MustCompile(`^(` + recordPattern + `|lock|reserve|reserve\.start)$`)
-	asideName    = regexp.MustCompile(`^` + asidePattern + `$`)
-	unfinished   = regexp.MustCompile(`^(` + recordPattern + `)\.tmp$`)
-	partialAside = regexp.MustCompile(`^` + asidePattern + `\.new$`)
-	nonLetters   = regexp.MustCompile(`\PL+`)
+	smallName    = quote.Pattern(`^(` + recordPattern + `|lock|reserve|reserve\.start)$`)
+	asideName    = quote.Pattern(`^` + asidePattern + `$`)
+	unfinished   = quote.Pattern(`^(` + recordPattern + `)\.tmp$`)
+	partialAside = quote.Pattern(`^` + asidePattern + `\.new$`)
+	nonLetters   = quote.Pattern(`\PL+`)
 )
 
 // RemoveLeftovers removes what a crash has left in a data directory, which is locked: records that
@@ -48,9 +48,9 @@ func RemoveLeftovers(fsys vfs.FS, dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		switch path := filepath.Join(dir, e.Name()); {
-		case unfinished.MatchString(e.Name()):
+		case unfinished().MatchString(e.Name()):
 			err = errors.Join(err, fsys.Remove(path))
-		case partialAside.MatchString(e.Name()):
+		case partialAside().MatchString(e.Name()):
 			err = errors.Join(err, os.RemoveAll(path))
 		}
 	}
@@ -107,10 +107,10 @@ func (l Layout) Usage() *core.DiskUsage {
 			s.addSnapshots(name)
 		case name == UploadsName:
 			s.add(&s.usage.Uploads, name)
-		case smallName.MatchString(name), s.isMark(name):
+		case smallName().MatchString(name), s.isMark(name):
 			s.add(&s.usage.Rest, name)
 		case s.holds(name, l.Store), s.holds(name, snapshots):
-		case asideName.MatchString(name), s.isUnusedStore(name):
+		case asideName().MatchString(name), s.isUnusedStore(name):
 			s.addAside(name)
 		case s.isRenamed(name, names): // log purge warns of it, but why does not advise to remove it
 			s.add(&s.usage.SetAside, name)
@@ -149,7 +149,7 @@ func (s *survey) isRenamed(name string, names []string) bool {
 			known = append(known, strings.TrimSuffix(other, storeMark))
 		}
 	}
-	words := func(name string) string { return nonLetters.ReplaceAllString(" "+name+" ", " ") }
+	words := func(name string) string { return nonLetters().ReplaceAllString(" "+name+" ", " ") }
 	isInName := func(k string) bool { return k != "" && strings.Contains(words(name), words(k)) }
 	return slices.ContainsFunc(known, isInName) && len(s.list(name)) > 0
 }
@@ -174,7 +174,7 @@ func (s *survey) holds(other, inUse string) bool {
 
 func (s *survey) addSnapshots(dir string) {
 	for _, name := range s.list(dir) {
-		if path := filepath.Join(dir, name); asideName.MatchString(name) {
+		if path := filepath.Join(dir, name); asideName().MatchString(name) {
 			s.addAside(path)
 		} else {
 			s.add(&s.usage.Snapshots, path)
