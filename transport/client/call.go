@@ -39,9 +39,10 @@ func (a *call) begin() bool {
 		return false
 	}
 	a.endpoint = endpoint
-	a.first.request, a.first.call, a.first.user = a.task.wire(), a, a.task.sharer()
-	a.first.view = a.task.view
-	return conn.start(&a.first, c.until(&a.task)) == nil
+	until := c.until(&a.task)
+	a.first.call = a
+	a.first.assign(&a.task)
+	return conn.start(&a.first, until) == nil
 }
 
 // answered handles the result of the first attempt.

@@ -38,8 +38,8 @@ type Config struct {
 	// Timeout bounds a request whose context has no deadline; default 5 s.
 	Timeout time.Duration
 	// AttemptTimeout is how long a query, or a command in a session, waits for one endpoint before
-	// the client tries another; default 1 s. Other commands wait until their deadline, because a
-	// second attempt could carry them out twice.
+	// the client tries another; default 1 s. That time begins again while a slow link moves bytes.
+	// Other commands wait until their deadline, because a second attempt could carry them out twice.
 	AttemptTimeout time.Duration
 	// NoSession sends commands without a session. That saves the entry that opens it, but a command
 	// without an answer is not retried. In a session, up to 32 bytes of the server's limit for a

@@ -18,7 +18,7 @@ import (
 const (
 	// batchBytes bounds the bytes of one write, unless a single request is larger.
 	batchBytes = 256 << 10
-	// writeTimeout bounds one write.
+	// writeTimeout bounds a write while the link makes no progress.
 	writeTimeout = 10 * time.Second
 	// maxBurst bounds the replies that are handled together.
 	maxBurst = 128
@@ -53,7 +53,8 @@ var (
 //     exchange.
 type conn struct {
 	channel
-	link       net.Conn // nil in a channel
+	link       net.Conn  // nil in a channel
+	progress   *progress // of the link, or of the trunk's
 	address    string
 	welcome    wire.Welcome
 	longTokens bool               // see wire.Origin
@@ -82,7 +83,7 @@ type conn struct {
 }
 
 func newConn(link net.Conn, address string, welcome wire.Welcome) *conn {
-	c := &conn{link: link, address: address, welcome: welcome}
+	c := &conn{link: link, progress: &progress{link: link}, address: address, welcome: welcome}
 	c.work.L = &c.mu
 	c.lanes.byUser, c.lanes.owed = map[string]*lane{}, map[uint64]*lane{}
 	c.timer = time.AfterFunc(time.Hour, c.expire) // expire returns at once
@@ -248,10 +249,14 @@ func (c *conn) expire() {
 	now := time.Now()
 	c.wake = time.Time{}
 	late := c.settleIf(errExpired, func(x *exchange) bool {
-		if x.deadline.After(now) && (c.wake.IsZero() || x.deadline.Before(c.wake)) {
-			c.wake = x.deadline
+		deadline := c.progress.deadlineOf(x)
+		if !deadline.After(now) {
+			return true
 		}
-		return !x.deadline.After(now)
+		if c.wake.IsZero() || deadline.Before(c.wake) {
+			c.wake = deadline
+		}
+		return false
 	})
 	if !c.wake.IsZero() {
 		c.timer.Reset(max(c.wake.Sub(now), grain))
@@ -361,11 +366,12 @@ func (c *conn) yield() {
 
 // read handles replies until the connection fails: those that have arrived together at once.
 func (c *conn) read() {
-	frames := wire.NewReader(c.link, wire.MaxReplyBytes)
+	frames := c.progress.newReader()
 	var replies [maxBurst]wire.Reply // reused, as Decode keeps their strings
 	var settled [maxBurst]*exchange
 	for {
 		n, err := gather(frames, replies[:])
+		c.progress.observe(replies[:n])
 		c.deliver(replies[:n], settled[:])
 		if err == nil && replies[n-1].ID == 0 {
 			err = c.handleNotice(&replies[n-1])
@@ -381,14 +387,19 @@ func (c *conn) read() {
 func (c *conn) deliver(replies []wire.Reply, settled []*exchange) {
 	own(replies)
 	c.settle(replies, settled)
+	now, hasMoved := time.Now(), false
 	for i, x := range settled[:len(replies)] {
 		if x != nil {
+			hasMoved = hasMoved || x.wasQueued(&replies[i], now)
 			x.finish(&replies[i])
 		}
 		settled[i] = nil
 		if replies[i].ID != 0 {
 			replies[i].Value = nil
 		}
+	}
+	if hasMoved {
+		c.progress.record(0)
 	}
 }
 

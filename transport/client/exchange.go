@@ -16,7 +16,9 @@ import (
 type exchange struct {
 	request  wire.Request
 	conn     *conn
+	begun    time.Time // zero: the deadline is fixed
 	deadline time.Time
+	limit    time.Time // how far the progress of the link may postpone the deadline
 	settled  bool
 	err      error // why there is no reply
 
@@ -49,11 +51,10 @@ func (x *exchange) finish(r *wire.Reply) {
 	x.done <- struct{}{}
 }
 
-// exchange returns an exchange for a request, to be passed to release.
-func (c *Client) exchange(r wire.Request) *exchange {
-	x := c.exchanges.Get().(*exchange)
-	x.request = r
-	return x
+// assign makes the exchange the latest attempt of a task.
+func (x *exchange) assign(t *task) {
+	x.request, x.user, x.view = t.wire(), t.sharer(), t.view
+	x.begun, x.limit = t.asked, t.deadline
 }
 
 // release returns an exchange to the pool.

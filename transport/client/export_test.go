@@ -6,6 +6,9 @@ func HoldLock(c *Client) (unlock func()) {
 	return c.mu.Unlock
 }
 
+// RecoveryTime is how long a slow transfer may pause.
+const RecoveryTime = recoveryTime
+
 // MaxIdleMachines bounds the machines without a view that a client keeps.
 const MaxIdleMachines = maxIdleMachines
 

@@ -27,6 +27,7 @@ type trunk struct {
 	welcome wire.Welcome
 	began   time.Time
 
+	progress progress
 	heard    atomic.Int64 // the time from began to the latest frame of the server
 	isSilent atomic.Bool  // see suspect
 	dead     atomic.Bool  // err is set; read without mu
@@ -53,7 +54,7 @@ type channel struct {
 func newTrunk(link net.Conn, address string, welcome wire.Welcome) *trunk {
 	t := &trunk{
 		link: link, address: address, welcome: welcome, began: time.Now(),
-		channels: map[uint64]*conn{},
+		progress: progress{link: link}, channels: map[uint64]*conn{},
 	}
 	t.work.L = &t.mu
 	return t
@@ -67,7 +68,7 @@ func (t *trunk) open(
 		return nil, fmt.Errorf("%s: %w", t.address, errSilent)
 	}
 	c := newConn(nil, t.address, t.welcome)
-	c.trunk, c.bound = t, make(chan error, 2)
+	c.trunk, c.progress, c.bound = t, &t.progress, make(chan error, 2)
 	c.onOrigin = func(o Origin) error { return onOrigin(c, o) }
 	c.onBound = func(o wire.Origin) error {
 		c.origin, c.longTokens = originOf(t.welcome, o), o.LongTokens
@@ -204,7 +205,7 @@ func (c *conn) takeTurn(dst []byte) []byte {
 
 // read passes replies to their channels until the trunk fails.
 func (t *trunk) read() {
-	frames := wire.NewReader(t.link, wire.MaxReplyBytes)
+	frames := t.progress.newReader()
 	var replies [maxBurst]wire.Reply
 	var settled [maxBurst]*exchange
 	var id uint64
@@ -212,6 +213,7 @@ func (t *trunk) read() {
 	for {
 		n, err := gather(frames, replies[:])
 		if n > 0 {
+			t.progress.observe(replies[:n])
 			t.heard.Store(int64(time.Since(t.began)))
 			t.isSilent.Store(false)
 		}

@@ -193,6 +193,9 @@ func (c *conn) handshake() error {
 	case hello.Cluster != 0 && hello.Cluster != welcome.Cluster:
 		welcome.Refusal = wire.RefusedCluster
 	}
+	if welcome.Version >= wire.VersionOrigin {
+		c.frames.OnSlow(c.reportReceiving)
+	}
 	answer := welcome.Append(nil)
 	var refusal error
 	switch {
@@ -323,6 +326,17 @@ func (c *conn) Read(p []byte) (int, error) {
 		c.resize(size, isPartial)
 	}
 	return c.link.Read(p)
+}
+
+// reportReceiving tells the client that its requests are still arriving, unless the writer has
+// something to send already.
+func (c *conn) reportReceiving() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.phase == open && len(c.out) == 0 {
+		c.out = (&wire.Reply{ID: wire.ReceivingID, Outcome: wire.OutcomeBusy}).AppendFrame(c.out)
+		c.wakeWriter()
+	}
 }
 
 // resize records the size of the buffer for requests.

@@ -94,6 +94,12 @@
 // again. The server may then end the query early; it still replies to it. Servers of earlier
 // versions also reply to the cancellation, with OutcomeInvalid.
 //
+// # A slow link
+//
+// From version 2 on, while requests arrive slowly, the server sends a reply with ReceivingID about
+// every SlowTime, so that the client can tell an upload from a dead node. Clients before 0.9 ignore
+// it, like every reply to a request that they do not have in flight.
+//
 // # Another history
 //
 // In version 2, when the server's history changes, it sends a reply with id zero and outcome

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core/msgpack"
 )
@@ -15,6 +16,14 @@ const (
 	startBytes = 4 << 10
 	batchBytes = 64 << 10
 )
+
+// SlowTime is how long a side waits for bytes that are on their way before it takes the link for
+// slow. See "A slow link" in the package comment.
+const SlowTime = 200 * time.Millisecond
+
+// ReceivingID is the id of the reply by which a server says that a request is still arriving. No
+// request has it.
+const ReceivingID = math.MaxUint64
 
 // Reader splits a byte stream into frames. Its buffer grows with the bytes received, at most to
 // twice their number, not with the length in a frame's header. It reads ahead as far as its buffer
@@ -28,6 +37,8 @@ type Reader struct {
 	start, end int
 	meter      Meter // nil: none
 	isSkipping bool
+	onSlow     func()        // nil: none
+	waited     time.Duration // see OnSlow
 }
 
 // Meter decides about the memory of a Reader.
@@ -50,6 +61,10 @@ func (e *SkippedError) Error() string { return e.Err.Error() }
 
 // SetMeter makes the Reader ask m for memory.
 func (r *Reader) SetMeter(m Meter) { r.meter = m }
+
+// OnSlow makes the Reader call f when it receives more of a frame, and has spent SlowTime waiting
+// for the rest of frames since the last call, or since its buffer was last empty.
+func (r *Reader) OnSlow(f func()) { r.onSlow = f }
 
 // NewReader returns a Reader of frames whose payloads have at most limit bytes.
 func NewReader(src io.Reader, limit int) *Reader { return &Reader{src: src, limit: limit} }
@@ -152,12 +167,27 @@ func (r *Reader) fill(size int) error {
 	} else if full || r.start == r.end {
 		r.end, r.start = copy(buf, buf[r.start:r.end]), 0
 	}
-	n, err := io.ReadAtLeast(r.src, r.buf[r.end:], 1)
+	n, err := r.read()
 	r.end += n
 	if err == io.EOF && r.start != r.end {
 		return io.ErrUnexpectedEOF
 	}
 	return err
+}
+
+// read reads at least one byte into the room of the buffer.
+func (r *Reader) read() (int, error) {
+	if r.onSlow == nil || r.start == r.end {
+		r.waited = 0
+		return io.ReadAtLeast(r.src, r.buf[r.end:], 1)
+	}
+	began := time.Now()
+	n, err := io.ReadAtLeast(r.src, r.buf[r.end:], 1)
+	if r.waited += time.Since(began); err == nil && r.waited >= SlowTime {
+		r.waited = 0
+		r.onSlow()
+	}
+	return n, err
 }
 
 // large reports whether the partly received frame needs more than batchBytes.
