@@ -24,12 +24,16 @@ func (c *Client) identify(t *task) (err error) {
 	case *from == core.Credentials{}:
 		t.credentials, t.user = anonymous, "@"
 	case access.IsJWT(from.Token): // only nodes know whose it is, so each token has its own sessions
-		t.user = userOfJWT(from.Token)
+		var jwt preparedJWT
+		jwt, err = c.owners.prepare(from.Token)
+		t.user, t.credentials = jwt.user, jwt.credentials
 		if !c.isAccessOff.Load() {
 			t.owner = c.owners.find(t.user)
 			t.isOwnerUnknown = t.owner == ""
 		}
-		t.credentials, err = wire.EncodeCredentials(*from)
+		if from.Key() != (core.Credentials{Token: from.Token}) {
+			t.credentials, err = wire.EncodeCredentials(*from)
+		}
 	default:
 		t.user = cmp.Or(access.TokenUser(from.Token), from.User, from.Certificate, "@")
 		if from.Token != "" { // the name in it may be forged

@@ -15,10 +15,43 @@ import (
 // ownersPerGeneration is the number of the newest tokens whose owners are remembered at least.
 const ownersPerGeneration = 32768
 
+// maxPreparedBytes bounds the tokens in owners.prepared. Beyond it, all are forgotten.
+const maxPreparedBytes = 4 << 20
+
 // owners remembers whose JSON Web Tokens the nodes have accepted, by the task.user of each token.
 type owners struct {
 	mu            sync.RWMutex
 	newer, former map[string]string
+	prepared      map[string]preparedJWT // by token
+	preparedBytes int
+}
+
+// preparedJWT is what every request with a JSON Web Token needs.
+type preparedJWT struct {
+	user        string // see task
+	credentials []byte // the token alone, encoded
+}
+
+// prepare hashes and encodes a token, unless it has done so lately.
+func (o *owners) prepare(token string) (jwt preparedJWT, err error) {
+	o.mu.RLock()
+	jwt, isKnown := o.prepared[token]
+	o.mu.RUnlock()
+	if isKnown {
+		return jwt, nil
+	}
+	if jwt.credentials, err = wire.EncodeCredentials(core.Credentials{Token: token}); err != nil {
+		return jwt, err
+	}
+	jwt.user = userOfJWT(token)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	size := max(len(token), core.MaxCredentialLength) // the entry of a short token is no smaller
+	if o.preparedBytes += size; o.prepared == nil || o.preparedBytes > maxPreparedBytes {
+		o.prepared, o.preparedBytes = map[string]preparedJWT{}, size
+	}
+	o.prepared[strings.Clone(token)] = jwt
+	return jwt, nil
 }
 
 // find returns the owner of a token, or an empty string.
@@ -56,7 +89,8 @@ func (g guard) OwnerOf(token string) string {
 	if g.client.isAccessOff.Load() || !access.IsJWT(token) {
 		return ""
 	}
-	return g.client.owners.find(userOfJWT(token))
+	jwt, _ := g.client.owners.prepare(token) // a token that is too long has no owner
+	return g.client.owners.find(jwt.user)
 }
 
 // userOfJWT returns the task.user of a JSON Web Token.

@@ -20,6 +20,7 @@ import (
 // identity has the credentials of the request that a connection has read last.
 type identity struct {
 	certificate string            // the name in the client's certificate; empty: none
+	address     string            // of the client
 	encoded     []byte            // as in the request
 	credentials *core.Credentials // nil: anonymous
 }
@@ -29,6 +30,7 @@ func (c *conn) readCertificate() {
 	if link, ok := c.link.(interface{ ConnectionState() tls.ConnectionState }); ok {
 		c.from.certificate = secure.User(link.ConnectionState())
 	}
+	c.from.address = c.link.RemoteAddr().String()
 	c.setCredentials(core.Credentials{Certificate: c.from.certificate})
 }
 
@@ -50,7 +52,7 @@ func (c *conn) identify(encoded []byte) (err error) {
 func (c *conn) setCredentials(from core.Credentials) {
 	c.from.credentials = nil
 	if from != (core.Credentials{}) {
-		from.Address = c.link.RemoteAddr().String()
+		from.Address = c.from.address
 		c.from.credentials = new(from)
 		if c.users < severalUsers {
 			c.chargeTo(c.from.credentials)
