@@ -28,7 +28,8 @@ type RemoteClient interface {
 	Endpoints() []string
 }
 
-// Remote runs Streams outside of the cluster, over a client and with its credentials.
+// Remote runs Streams outside of the cluster, over a client. A query has the credentials of the
+// context of its stream, or else those of the client.
 type Remote struct {
 	nodes   *remoteNodes
 	relay   *Relay // nil with a target
@@ -173,6 +174,7 @@ func (n *remoteNodes) query(r core.Request) (client.Reply, error) {
 	}
 	reply, err := n.client.Do(ctx, client.Request{
 		Kind: core.RequestQuery, Level: r.Level, AtLeast: r.AtLeast, Data: r.Data, Target: target,
+		Credentials: r.Credentials,
 	})
 	if err == nil && r.Node == 0 {
 		n.answered.Store(&reply.Endpoint)

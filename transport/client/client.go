@@ -120,8 +120,8 @@ func (c *Client) Do(ctx context.Context, r Request) (Reply, error) {
 
 // Go is Do without waiting: it calls done with the result, exactly once, possibly before it
 // returns. done must not block nor call Close, because other replies wait behind it. With more than
-// Config.MaxPending open requests the result is core.ErrBusy. A context that can be cancelled costs
-// a goroutine for each request.
+// Config.MaxPending open requests the result is core.ErrBusy. A context that can be cancelled, or
+// Config.Token, costs a goroutine for each request.
 func (c *Client) Go(ctx context.Context, r Request, done func(Reply, error)) {
 	c.start(ctx, task{request: r}, done)
 }
@@ -138,7 +138,7 @@ func (c *Client) start(ctx context.Context, t task, done func(Reply, error)) {
 		a.end(Reply{}, err)
 		return
 	}
-	if ctx.Done() == nil && a.begin() {
+	if ctx.Done() == nil && a.task.bearer == nil && a.begin() {
 		return
 	}
 	a.retry()
@@ -264,6 +264,10 @@ func (c *Client) prepare(ctx context.Context, t *task) error {
 	t.begun = time.Now()
 	if t.deadline, ok = ctx.Deadline(); !ok {
 		t.deadline = t.begun.Add(c.config.Timeout)
+	}
+	if r.Credentials == nil && c.config.Token != nil {
+		t.bearer = c.bearerOf(ctx)
+		return nil
 	}
 	return c.identify(t)
 }

@@ -65,6 +65,14 @@ type Config struct {
 	// Credentials holds the token, or the user and password, sent with every request. By default the
 	// client is the user that its certificate names, or anonymous.
 	Credentials *core.Credentials
+	// Token, if set, returns the token for a request without Credentials of its own; an empty token
+	// is anonymous. The Credentials and the certificate of the client then serve only for Status.
+	// Token runs before each attempt, with the context of the request, and calls may overlap.
+	//
+	// A request keeps the identity of its first token; see KeepIdentity. If a later token is empty or
+	// has another identity, the request fails with core.CodeUnauthenticated. If Token fails, the
+	// request keeps its last token, or fails with ErrNoToken.
+	Token func(ctx context.Context) (string, error)
 	// Accept, if set, is called with the id of the node that has answered the handshake at an
 	// endpoint, or zero for a gateway. An error refuses the connection. Calls may overlap.
 	Accept func(endpoint string, node core.NodeID) error

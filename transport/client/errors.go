@@ -32,6 +32,9 @@ var (
 	ErrRestored = errors.New("client: the cluster was restored or recovered since the last request")
 	// ErrInvalid: the server does not know the request, and has not carried it out.
 	ErrInvalid = errors.New("client: request not understood by the server")
+	// ErrNoToken: Config.Token has failed, and the request was not sent. It is wrapped together with
+	// the cause.
+	ErrNoToken = errors.New("client: no token")
 	// ErrReplyTooLarge: the answer to a query is larger than the protocol allows.
 	ErrReplyTooLarge = errors.New("client: reply too large")
 )

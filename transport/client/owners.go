@@ -125,13 +125,25 @@ func isVerified(r *wire.Reply) bool {
 // subjectOf returns a name for the issuer and the subject of a JSON Web Token. If it has none, the
 // name is that of the token alone.
 func subjectOf(token string) string {
-	payload, err := base64.RawURLEncoding.DecodeString(strings.Split(token, ".")[1])
-	var claims map[string]json.RawMessage // the fields of a struct would match SUB too
+	claims := claimsOf(token)
 	var issuer, subject string
-	if err != nil || json.Unmarshal(payload, &claims) != nil ||
-		json.Unmarshal(claims["iss"], &issuer) != nil || json.Unmarshal(claims["sub"], &subject) != nil {
+	if json.Unmarshal(claims["iss"], &issuer) != nil ||
+		json.Unmarshal(claims["sub"], &subject) != nil {
 		return userOfJWT(token)
 	}
 	sum := sha256.Sum256([]byte(issuer + "\x00" + subject))
 	return "=" + string(sum[:])
+}
+
+// claimsOf returns the unverified claims of a JSON Web Token, and nil for anything else.
+func claimsOf(token string) map[string]json.RawMessage {
+	if !access.IsJWT(token) {
+		return nil
+	}
+	payload, err := base64.RawURLEncoding.DecodeString(strings.Split(token, ".")[1])
+	var claims map[string]json.RawMessage // the fields of a struct would match SUB too
+	if err != nil || json.Unmarshal(payload, &claims) != nil {
+		return nil
+	}
+	return claims
 }

@@ -219,6 +219,7 @@ func (c *Client) openSession(ctx context.Context, t *task) (uint64, error) {
 		},
 		op: wire.OpSession, deadline: t.deadline, opens: true, credentials: t.credentials,
 		user: t.user, owner: t.owner, isOwnerUnknown: t.isOwnerUnknown, view: t.view,
+		bearer: t.bearer,
 	}
 	reply, err := c.retry(ctx, &opening)
 	if err != nil {
@@ -232,6 +233,7 @@ func (c *Client) openSession(ctx context.Context, t *task) (uint64, error) {
 // has expired is retried once in another, unless an earlier attempt may have been carried out.
 func (c *Client) failed(t *task, reply Reply, r *wire.Reply) (Reply, bool, error) {
 	failure := r.Failure()
+	t.isRejected = r.Code == core.CodeUnauthenticated
 	isUnlogged := reply.Index == 0 &&
 		(r.Code == "bad_arguments" || r.Code == session.CodeKeysFull || r.Code == core.CodeDiskFull ||
 			r.Code == core.CodeMemoryFull)

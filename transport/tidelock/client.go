@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,10 +27,18 @@ type Client struct {
 	client *client.Client
 	err    error // why On has failed; client is then that of its receiver
 
-	remotes *atomic.Int64 // of the client from Dial and all results of On
+	shared *shared
 
 	mu     sync.Mutex
 	remote *sharedRemote // for new streams; nil: there is no stream
+}
+
+// shared belongs to the client from Dial and all results of On.
+type shared struct {
+	remotes  atomic.Int64
+	hasToken bool          // Config.Token is set
+	last     atomic.Uint64 // the number of the newest stream
+	streams  sync.Map      // the contexts of the running streams by their numbers, if hasToken is set
 }
 
 // sharedRemote serves several streams with one waiting query.
@@ -41,8 +50,32 @@ type sharedRemote struct {
 // remoteClient is the client of a sharedRemote.
 type remoteClient struct {
 	*client.Client
-	remotes *atomic.Int64
+	*shared
 }
+
+// Do sends a query of a stream. With Config.Token, the credentials of the query have the number of
+// the stream as their user, and the token function gets the values of that stream's context.
+func (c remoteClient) Do(ctx context.Context, r client.Request) (client.Reply, error) {
+	number := r.Credentials.Key().User
+	r.Credentials = nil
+	if !c.hasToken {
+		return c.Client.Do(ctx, r)
+	}
+	stream, isRunning := c.streams.Load(number)
+	if !isRunning { // a query that several streams share may outlast the one that began it
+		return client.Reply{}, context.Canceled
+	}
+	return c.Client.Do(withValues{ctx, stream.(context.Context)}, r)
+}
+
+// withValues is a context with the values of another.
+type withValues struct {
+	context.Context
+	values context.Context
+}
+
+// Value implements context.Context.
+func (c withValues) Value(key any) any { return c.values.Value(key) }
 
 // Remotes returns how many Remotes share the connections, so that each asks for the members less
 // often.
@@ -66,20 +99,26 @@ func Dial(ctx context.Context, endpoints string) (*Client, error) {
 }
 
 // DialConfig is Dial with a configuration. Wrong credentials are a *Failure with the code
-// unauthenticated; a Config.Machine that the cluster lacks is ErrNoMachine.
+// unauthenticated; a Config.Machine that the cluster lacks is ErrNoMachine. DialConfig does not
+// call Config.Token, because ctx may belong to no user.
 func DialConfig(ctx context.Context, config Config) (*Client, error) {
 	c, err := client.New(config)
 	if err != nil {
 		return nil, err
 	}
-	reply, err := c.Do(ctx, client.Request{
-		Kind: core.RequestQuery, Level: core.Stale, Data: api.DescribeQuery(),
-	})
-	if f, ok := errors.AsType[*Failure](err); err != nil && (!ok || f.Code == "unauthenticated") {
+	probe := client.Request{Kind: core.RequestQuery, Level: core.Stale, Data: api.DescribeQuery()}
+	if config.Token != nil {
+		probe.Credentials = new(config.Credentials.Key())
+	}
+	reply, err := c.Do(ctx, probe)
+	f, isAnswer := errors.AsType[*Failure](err)
+	isAnonymous := config.Token != nil && config.Credentials == nil
+	isRejected := isAnswer && f.Code == core.CodeUnauthenticated && !isAnonymous
+	if isUnanswered := err != nil && !isAnswer; isUnanswered || isRejected {
 		return nil, errors.Join(err, c.Close())
 	}
 	_, _ = c.Status(ctx, reply.Endpoint) // names the other members, if the user may read it
-	return &Client{client: c, remotes: new(atomic.Int64)}, nil
+	return &Client{client: c, shared: &shared{hasToken: config.Token != nil}}, nil
 }
 
 // On returns a client of another machine of the cluster, with the configuration of c:
@@ -94,9 +133,9 @@ func DialConfig(ctx context.Context, config Config) (*Client, error) {
 func (c *Client) On(machine string) *Client {
 	view, err := c.client.On(machine)
 	if err != nil {
-		return &Client{client: c.client, err: err, remotes: c.remotes}
+		return &Client{client: c.client, err: err, shared: c.shared}
 	}
-	return &Client{client: view, remotes: c.remotes}
+	return &Client{client: view, shared: c.shared}
 }
 
 // Do implements Conn. It uses Group, Kind, Level, AtLeast, MaxStale, Data, Credentials and Trace of
@@ -132,6 +171,8 @@ func (c *Client) stream(ctx context.Context, read reader) error {
 	if c.err != nil {
 		return c.err
 	}
+	ctx, end := c.register(ctx)
+	defer end()
 	r := c.join()
 	defer c.leave(r)
 	return r.Run(ctx, read)
@@ -142,9 +183,27 @@ func (c *Client) wait(ctx context.Context, command api.Waiting) (core.Reply, err
 	if c.err != nil {
 		return core.Reply{}, c.err
 	}
+	ctx, end := c.register(ctx)
+	defer end()
 	r := c.join()
 	defer c.leave(r)
 	return r.Wait(ctx, command)
+}
+
+// keepIdentity implements streamer.
+func (c *Client) keepIdentity(ctx context.Context) context.Context {
+	return c.client.KeepIdentity(ctx)
+}
+
+// register returns the context by which remoteClient.Do finds a stream, until end is called.
+func (c *Client) register(ctx context.Context) (_ context.Context, end func()) {
+	if !c.shared.hasToken {
+		return ctx, func() {}
+	}
+	ctx, number := c.keepIdentity(ctx), strconv.FormatUint(c.shared.last.Add(1), 10)
+	c.shared.streams.Store(number, context.WithoutCancel(ctx))
+	end = func() { c.shared.streams.Delete(number) }
+	return core.WithCredentials(ctx, &core.Credentials{User: number}), end
 }
 
 // join returns the remote for another stream.
@@ -152,8 +211,8 @@ func (c *Client) join() *sharedRemote {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.remote == nil || c.remote.Err() != nil {
-		c.remotes.Add(1)
-		c.remote = &sharedRemote{Remote: api.NewRemote(remoteClient{c.client, c.remotes}, "")}
+		c.shared.remotes.Add(1)
+		c.remote = &sharedRemote{Remote: api.NewRemote(remoteClient{c.client, c.shared}, "")}
 	}
 	c.remote.users++
 	return c.remote
@@ -170,6 +229,6 @@ func (c *Client) leave(r *sharedRemote) {
 	c.mu.Unlock()
 	if isLast {
 		r.Close()
-		c.remotes.Add(-1)
+		c.shared.remotes.Add(-1)
 	}
 }

@@ -19,6 +19,7 @@ const codeNoTemplate = "not_found"
 // A machine of that name with another script is a *Failure with the code exists. A missing template
 // is ErrNoMachine. With access control, the user needs the role provision or admin.
 func (c *Client) CreateMachine(ctx context.Context, name, like string) (created bool, err error) {
+	ctx = c.keepIdentity(ctx)
 	_, created, err = c.client.ProvisionMachine(ctx, client.NewMachine{Name: name, Like: like})
 	if errors.Is(err, &Failure{Code: codeNoTemplate}) {
 		err = fmt.Errorf("%w: the template %s", ErrNoMachine, like)
@@ -29,5 +30,5 @@ func (c *Client) CreateMachine(ctx context.Context, name, like string) (created 
 // DropMachine deletes a machine with its data, and reports whether there was one. It returns once
 // no node serves the machine. It can be repeated after any error.
 func (c *Client) DropMachine(ctx context.Context, name string) (dropped bool, err error) {
-	return c.client.DeprovisionMachine(ctx, name)
+	return c.client.DeprovisionMachine(c.keepIdentity(ctx), name)
 }

@@ -19,6 +19,8 @@ type scripted struct {
 
 func (s scripted) stream(context.Context, reader) error { return s.end() }
 
+func (scripted) keepIdentity(ctx context.Context) context.Context { return ctx }
+
 var errTimedOut = fmt.Errorf("%w: %w: %w", ErrStalled, ErrUnavailable, context.DeadlineExceeded)
 
 func TestWatchTriesToStartUntilTheDeadline(t *testing.T) {

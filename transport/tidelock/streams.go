@@ -31,6 +31,9 @@ type Event[T any] struct {
 // After ErrLost, ErrStalled and ErrResult the sequence continues, if the loop does; with ErrLost
 // and ErrResult, Event.Next is set. Any other error is the last element, such as that of ctx.
 func Watch[T any](ctx context.Context, c Conn, topic string) iter.Seq2[Event[T], error] {
+	if c, ok := c.(streamer); ok {
+		ctx = c.keepIdentity(ctx) // the loop continues what is begun here
+	}
 	t := api.Topic{Name: topic}
 	_, hasDeadline := ctx.Deadline()
 	var stall error
@@ -233,6 +236,7 @@ type reader = func(context.Context, *api.Streams) error
 type streamer interface {
 	stream(ctx context.Context, read reader) error
 	wait(ctx context.Context, command api.Waiting) (core.Reply, error)
+	keepIdentity(ctx context.Context) context.Context
 }
 
 // wait carries out a command with the streams of a connection.
