@@ -83,6 +83,8 @@ type parts struct {
 
 	follower atomic.Pointer[machines.Follower] // nil: not yet started
 
+	inspection inspection
+
 	unrestored atomic.Pointer[[]string] // see noteRestored; nil: it has not run
 }
 

@@ -35,7 +35,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	s.ClusterName, s.Transport = c.Cluster, strings.Join(c.transportNames(), ",")
 	s.Libraries = slices.Clone(p.libraries)
 	s.API, s.Flags = c.clientsAt(), c.sharedFlags()
-	s.Certificates = c.certificates(time.Now())
+	s.Certificates = p.inspection.certificates(c, time.Now())
 	if ports := p.ports.Load(); ports != nil {
 		s.PeerPorts, s.Insecure = slices.Clone(*ports), c.Insecure
 	}
