@@ -20,6 +20,12 @@ import (
 const (
 	// batchBytes bounds a batch of several calls, so that other commands do not wait long.
 	batchBytes = 512 << 10
+	// firstBytes bounds the first batch, which shows how fast the link is.
+	firstBytes = 128 << 10
+	// leastBytes is the lowest limit of a batch.
+	leastBytes = 16 << 10
+	// timeShare is the part of --timeout that a batch is to take, as a divisor.
+	timeShare = 4
 	// keyTime is how long the key of a batch is relied on. It leaves room for clocks that differ.
 	keyTime = session.KeyTime * 5 / 6 * time.Nanosecond
 	// maxShown bounds the refused rows that are printed when the import stops.
@@ -33,12 +39,13 @@ type sender struct {
 	queue  *queue
 	at     *checkpoint
 	size   int // rows of the next batch
+	bytes  int // its limit
 	index  core.Index
 }
 
 // run sends all calls. Afterwards there is a checkpoint only if there is something to resume.
 func (s *sender) run(ctx context.Context) (imported, error) {
-	s.size = s.batch
+	s.size, s.bytes = s.batch, firstBytes
 	s.meter.Step("importing", s.queue.total, progress.Rows)
 	err := s.resolve(ctx)
 	for err == nil && s.at.done() < s.queue.total {
@@ -111,7 +118,7 @@ func (s *sender) next(ctx context.Context) error {
 	if len(s.at.Refused) > 0 {
 		n = min(n, len(s.at.Refused))
 	}
-	calls, err := s.queue.peek(n, batchBytes)
+	calls, err := s.queue.peek(n, s.bytes)
 	if err != nil {
 		return err
 	}
@@ -140,8 +147,9 @@ func (s *sender) send(ctx context.Context, calls []call, isFirst bool) error {
 		defer cancel()
 		ctx = limited
 	}
+	data, began := b.Append(data), time.Now()
 	reply, err := s.client.Do(ctx, client.Request{
-		Kind: core.RequestKeyed, Data: b.Append(data), Target: s.Target, Local: s.Target != "",
+		Kind: core.RequestKeyed, Data: data, Target: s.Target, Local: s.Target != "",
 	})
 	if err != nil {
 		if isFirst && !errors.Is(err, core.ErrUnknownOutcome) { // it was not carried out
@@ -163,7 +171,17 @@ func (s *sender) send(ctx context.Context, calls []call, isFirst bool) error {
 	if len(outcomes) < len(calls) {
 		s.size = len(outcomes)
 	}
+	s.bytes = nextBytes(s.bytes, len(data), time.Since(began), s.Timeout/timeShare)
 	return s.settle(calls, outcomes)
+}
+
+// nextBytes returns the limit of the next batch, after sent bytes have taken some time. A batch
+// that was late halves it, since the time may be that of a slow link, and any other doubles it.
+func nextBytes(limit, sent int, took, allowed time.Duration) int {
+	if took > allowed {
+		return max(min(limit, sent)/2, leastBytes)
+	}
+	return min(2*limit, batchBytes)
 }
 
 // explain adds the remedy to the error of a machine that has no batches.
