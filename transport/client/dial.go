@@ -72,6 +72,9 @@ func dialOne(
 	c := newConn(link, address, welcome)
 	c.origin = originOf(welcome, origin)
 	c.longTokens = origin.LongTokens
+	if origin.Slots {
+		c.slots = map[*byte]uint16{}
+	}
 	return c, nil
 }
 

@@ -65,3 +65,23 @@ func TestOwnersKeepOnlyTheNewestTokens(t *testing.T) {
 		t.Errorf("%d and %d tokens are kept", len(o.former), len(o.newer))
 	}
 }
+
+func TestJWTIsEncodedOnce(t *testing.T) {
+	c, err := New(Config{Endpoints: []string{"nobody:1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	k := &task{request: Request{Credentials: &core.Credentials{Token: "a.b.c", Address: "a:1"}}}
+	again := *k
+	_, _ = c.identify(k), c.identify(&again)
+	if &k.credentials[0] != &again.credentials[0] {
+		t.Error("two requests do not share the encoded token")
+	}
+	for i := range 2 * maxPreparedBytes / core.MaxCredentialLength {
+		_, _ = c.owners.prepare(fmt.Sprint("a.b.", i))
+	}
+	if got, most := len(c.owners.prepared), maxPreparedBytes/core.MaxCredentialLength; got > most {
+		t.Errorf("%d tokens are kept, want at most %d", got, most)
+	}
+}

@@ -82,6 +82,7 @@ type conn struct {
 	guarded []statusRequest
 	callers [2][len(sizeClasses)]caller // for commands and for queries
 	from    identity
+	slots   map[uint16]slot
 	status  func() *encodedStatus // shared by the status requests of a batch; nil: none yet
 
 	// Used by the writer only, after the handshake.
@@ -159,6 +160,9 @@ func (c *conn) serve() {
 	}
 	c.close(err)
 	c.resize(0, false)
+	for number := range c.slots {
+		c.forget(number)
+	}
 	if errors.Is(c.cause, wire.ErrMalformed) || errors.Is(c.cause, errBacklog) {
 		c.server.config.Logger.Warn("client dropped", "from", c.link.RemoteAddr(), "err", c.cause)
 	}
@@ -390,17 +394,30 @@ func (c *conn) readBatch(limit int) error {
 		if err == nil {
 			err = request.Decode(payload)
 		}
-		if err == nil && request.Op == wire.OpCancel {
-			c.cancel(request.ID)
-			continue
-		}
 		if err == nil {
-			err = c.identify(request.Credentials)
+			err = c.handle(&request)
 		}
 		if err != nil {
 			return err
 		}
-		c.add(&request)
+	}
+	return nil
+}
+
+// handle handles a request that was read. An error ends the connection.
+func (c *conn) handle(r *wire.Request) error {
+	switch number, isInSlot := wire.DecodeSlot(r.Credentials); {
+	case r.Op == wire.OpCancel:
+		c.cancel(r.ID)
+	case r.Op == wire.OpRemember && !isInSlot:
+		return c.remember(r)
+	case isInSlot:
+		c.addFromSlot(r, number)
+	default:
+		if err := c.identify(r.Credentials); err != nil {
+			return err
+		}
+		c.add(r)
 	}
 	return nil
 }

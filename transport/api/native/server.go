@@ -44,6 +44,8 @@ type Server struct {
 	pacer    pace.Pacer
 	channels atomic.Int64 // of all trunks
 
+	slotBytes atomic.Int64 // of all connections
+
 	life    context.Context // ends with Close
 	cancel  context.CancelFunc
 	running sync.WaitGroup // all goroutines of the server
@@ -177,7 +179,7 @@ func (s *Server) admit(link net.Conn) {
 
 // origin returns the history and the cluster of the node.
 func (s *Server) origin() wire.Origin {
-	return wire.Origin{History: s.config.History(), Name: s.name, LongTokens: true}
+	return wire.Origin{History: s.config.History(), Name: s.name, LongTokens: true, Slots: true}
 }
 
 // status returns the status of a service, with the clients of the node.

@@ -74,7 +74,8 @@
 //	                at least this; or missing               change: JSON, core.ChangeReport;
 //	stale    uint   for level 4: how old the                transfer: JSON, core.Transfer
 //	                answer may be, in ns; or missing
-//	from     bin    see EncodeCredentials; missing:
+//	from     bin    see EncodeCredentials and
+//	                slots.go; missing:
 //	                the certificate of the connection
 //	trace    bin    see trace.go; or missing. Before
 //	                it, an empty from is a missing one

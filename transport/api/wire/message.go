@@ -61,6 +61,8 @@ const (
 	OpSelect Op = 17 // the requests that follow belong to a channel
 	OpUnbind Op = 18 // close a channel
 	OpPing   Op = 19 // ask for any frame
+
+	OpRemember Op = 20 // put credentials into a slot; see slots.go
 )
 
 // Request is a message of a client.

@@ -23,6 +23,8 @@ type Origin struct {
 	Name         string `json:"cluster,omitempty"` // the cluster's name
 	// LongTokens means that the server decodes tokens longer than core.MaxCredentialLength.
 	LongTokens bool `json:"long_tokens,omitempty"`
+	// Slots means that the server knows OpRemember.
+	Slots bool `json:"slots,omitempty"`
 
 	// In VersionMachine, History is the history of Machine, and Host is the history of the cluster.
 	Machine string       `json:"machine,omitempty"`
