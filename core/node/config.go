@@ -34,6 +34,10 @@ type Config struct {
 	// or the node stops. It must neither block nor call the node. Default: none.
 	OnLeading func(core.GroupID, core.Term)
 
+	// CutOffAfter is the time without contact after which Node.IsCutOff and Node.IsSilent hold, in
+	// nanoseconds. It should be several election timeouts, and needs Engine.Readiness. Default: never.
+	CutOffAfter int64
+
 	// Cluster and Version are reported by Status.
 	Cluster core.ClusterID
 	Version string

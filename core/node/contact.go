@@ -44,8 +44,8 @@ const greetPause = 500_000_000
 
 // greet sends a message to the other voters of the default group, except between the leader and its
 // followers. Without it, a partition between followers would go unnoticed until they have to elect
-// a leader. If the node has other groups, learners count too: they may vote in those. The message
-// has no term, so Raft ignores it in all versions.
+// a leader. If the node has other groups or no leader, it greets all members: they cannot otherwise
+// tell an election from a partition. The message has no term, so Raft ignores it in all versions.
 func (h *Handler) greet() {
 	if h.greetAt == 0 || h.now < h.greetAt {
 		return
@@ -56,28 +56,34 @@ func (h *Handler) greet() {
 		return
 	}
 	g := h.engine.StatusOf(core.DefaultGroup)
-	voters := slices.DeleteFunc(g.Members, func(m core.MemberStatus) bool {
-		return m.Role != "voter" && !m.Outgoing && (m.Role != "learner" || len(h.machines) == 1)
-	})
-	at := slices.IndexFunc(voters, func(m core.MemberStatus) bool { return m.ID == self })
+	at := slices.IndexFunc(g.Members, func(m core.MemberStatus) bool { return m.ID == self })
 	h.greeted = nil
 	if at < 0 || g.Term == 0 || g.Role == "removed" {
 		return
 	}
 	var greetings engine.Outbox
-	for _, m := range slices.Delete(voters, at, at+1) {
-		since := contact{m.ID, h.now}
-		if i := slices.IndexFunc(before, func(c contact) bool { return c.node == m.ID }); i >= 0 {
-			since = before[i]
+	for _, m := range g.Members {
+		isMutual := h.mayVote(&g.Members[at]) && h.mayVote(&m)
+		if m.ID != self && isMutual {
+			since := contact{m.ID, h.now}
+			if i := slices.IndexFunc(before, func(c contact) bool { return c.node == m.ID }); i >= 0 {
+				since = before[i]
+			}
+			h.greeted = append(h.greeted, since)
 		}
-		h.greeted = append(h.greeted, since)
-		if g.Leader != self && g.Leader != m.ID {
+		isNeeded := isMutual || g.Leader == 0 || len(h.machines) > 1
+		if m.ID != self && isNeeded && g.Leader != self && g.Leader != m.ID {
 			greetings.Add(m.Addr, core.Message{
 				Kind: core.MsgReadIndexReply, Group: g.Group, From: self, To: m.ID, Reject: true,
 			})
 		}
 	}
 	h.send(&greetings)
+}
+
+// mayVote reports whether a member of the default group votes in it, or may in another group.
+func (h *Handler) mayVote(m *core.MemberStatus) bool {
+	return m.Role == "voter" || m.Outgoing || m.Role == "learner" && len(h.machines) > 1
 }
 
 // recordContacts records the senders of messages. It drops InstallSnapshot messages of peers: the
@@ -98,6 +104,7 @@ func (h *Handler) recordContacts(messages []core.Message) {
 // recordContact records that a message from a node has arrived. If there is no room, it replaces
 // the node that has been silent the longest.
 func (h *Handler) recordContact(from core.NodeID) {
+	h.reach.heardFrom(from)
 	oldest := 0
 	for i := range h.contacts {
 		if h.contacts[i].node == from {

@@ -44,6 +44,7 @@ type Handler struct {
 	greetAt   core.Instant // when to greet next; zero: never
 	roleCheck core.Instant // when to check for groups without a leader next
 	roleLines roleLines
+	reach     reach
 	queries   queryLoad    // of all groups
 	held      atomic.Int64 // the bytes of all machines that know their memory
 	large     largeResults
@@ -207,6 +208,7 @@ func (h *Handler) carryOut(out *engine.Effects) {
 	}
 	h.warnLeaderless()
 	h.greet()
+	h.updateReach()
 	for i := range out.Findings {
 		h.logFinding(&out.Findings[i])
 	}

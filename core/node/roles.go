@@ -47,7 +47,8 @@ type leadership struct {
 	leader core.NodeID // the newest known one
 	term   core.Term   // in which it leads
 	since  core.Instant
-	warned bool // the lack of a leader has been logged
+	warned bool         // the lack of a leader has been logged
+	led    core.Instant // when updateReach last saw a leader, or first saw the group
 
 	period core.Instant // when the current rolePeriod began
 	lines  int          // in this period, including suppressed ones
@@ -100,6 +101,7 @@ func (h *Handler) logRoleChange(r engine.RoleChange) {
 		}
 		return
 	}
+	h.reach.foundLeader(r.Group)
 	if r.Term != s.term {
 		s.term = r.Term
 		h.stats.LeaderChanges++

@@ -115,8 +115,7 @@ var arrows = []arrow{
 	{"core/librarytest", []string{"core!", "scripting!", "scripting/value!"}, false},
 	{"core/machinetest", []string{"core!"}, false},
 	{"core/node", []string{"core!", "core/engine", "core/raft", "core/session", "core/internal",
-		"core/directory",
-		"core/access"}, false},
+		"core/directory", "core/access", "core/quorum"}, false},
 	{"core/sim", []string{"plugins/sim", "scripting"}, false}, // the former name of plugins/sim
 	{"core", nil, false},
 	{"plugins/defaults", nil, false},
