@@ -24,6 +24,7 @@ const attemptTime = 100 * time.Millisecond
 
 // Do submits a request and waits for its outcome until ctx ends. It repeats the request while there
 // is no leader, and while the state does not include Request.AtLeast, unless the request is Local.
+// It does not begin to wait at a server that answers ErrCutOff.
 // Token and Caller are Do's. The default of Credentials is that of ctx.
 //
 // A refusal of the machine is returned as a *core.Failure. Other errors are those of core.Reply,
@@ -84,6 +85,9 @@ type Retry struct {
 	NoLeader bool // repeat after core.ErrNotLeader
 	Busy     bool // repeat after core.ErrBusy
 	Unknown  bool // repeat after core.ErrUnknownOutcome; only for requests that are applied once
+	// CutOff lets a request begin to wait even after an ErrCutOff, other than ErrRemoved. A request
+	// that is waiting already continues in any case.
+	CutOff bool
 
 	// The pause between two attempts doubles from FirstPause to LastPause. Defaults: 4 and 128 ms.
 	FirstPause, LastPause time.Duration
@@ -101,6 +105,14 @@ type Retry struct {
 func (p *Retry) repeats(err error) bool {
 	return p.NoLeader && errors.Is(err, core.ErrNotLeader) || p.Busy && errors.Is(err, core.ErrBusy) ||
 		p.Unknown && errors.Is(err, core.ErrUnknownOutcome)
+}
+
+// givesUp reports whether a request does not begin to wait after the error of its first attempt.
+func (p *Retry) givesUp(err error) bool {
+	if p.CutOff {
+		return errors.Is(err, ErrRemoved)
+	}
+	return errors.Is(err, ErrCutOff)
 }
 
 // Sender submits requests to a service and waits for their outcomes, one at a time. The zero value
@@ -138,11 +150,13 @@ func (s *Sender) Do(
 		return core.Reply{}, err
 	}
 	most := cmp.Or(retry.LastPause, lastPause)
+	isNew := true
 	for pause := cmp.Or(retry.FirstPause, firstPause); ; pause = min(2*pause, most) {
 		reply, err := s.attempt(t, to, r)
-		if err == nil {
-			return reply, nil
+		if err == nil || isNew && retry.givesUp(err) {
+			return reply, err
 		}
+		isNew = false
 		if errors.Is(err, core.ErrUnknownOutcome) { // the service may notice the deadline first
 			s.wasUnknown, err = true, ctxerr.Mark(err, ctxerr.Of(ctx))
 		}

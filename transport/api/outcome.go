@@ -55,6 +55,7 @@ var Outcomes = []struct {
 	{access.ErrQuota, Outcome{"busy", 503, unavailable, No}},
 	{client.ErrUnavailable, Outcome{"unavailable", 503, unavailable, No}},
 	{ErrNoLeader, Outcome{"unavailable", 503, unavailable, No}},
+	{ErrCutOff, Outcome{"unavailable", 503, unavailable, No}},
 	{client.ErrRestored, Outcome{"restored", 503, unavailable, No}},
 	{core.ErrNotLeader, Outcome{"not_leader", 421, failedPrecondition, No}},
 	{core.ErrQuarantined, Outcome{"quarantined", 503, unavailable, No}},
