@@ -87,7 +87,8 @@ func newConn(s *Server, link net.Conn, id int64) *conn {
 	return c
 }
 
-// serve answers commands until the connection ends.
+// serve answers commands until the connection ends. A server that is cut off ends it once the
+// commands that have arrived are answered, because only then do clients dial another.
 func (c *conn) serve() {
 	defer context.AfterFunc(c.server.draining, c.in.interrupt)()
 	defer context.AfterFunc(c.server.ctx, func() { _ = c.link.Close() })()
@@ -110,7 +111,7 @@ func (c *conn) serve() {
 		if bad, ok := err.(protocolError); ok {
 			c.w.error("ERR " + bad.Error())
 		}
-		c.isDone = c.isDone || err != nil
+		c.isDone = c.isDone || err != nil || c.session.isCutOff
 		c.flush()
 	}
 	c.leaveFeeds()

@@ -182,8 +182,8 @@ func (h *hub) start(key feedKey, from core.Index) *feed {
 
 // follow delivers the events from a position on. While the node cannot tell whether there are any,
 // it disconnects subscribers and blocked clients, so that they move to another node. Where commands
-// wait longer than by default, so do these: Celery closes all its connections when one breaks, even
-// one with a popped job in it.
+// wait longer than by default, so do these, unless the node was removed: Celery closes all its
+// connections when one breaks, even one with a popped job in it.
 func (h *hub) follow(ctx context.Context, f *feed, from api.Place) {
 	topic := api.Topic{Name: f.topic, Keys: f.isKeys, From: from}
 	var stalled time.Time // since when; zero: it is not
@@ -201,7 +201,8 @@ func (h *hub) follow(ctx context.Context, f *feed, from api.Place) {
 		}
 		h.mu.Lock()
 		f.invalidateAll()
-		if !f.isKeys && time.Since(stalled) >= h.patience {
+		isHopeless := errors.Is(err, api.ErrRemoved) || time.Since(stalled) >= h.patience
+		if !f.isKeys && isHopeless {
 			h.dropSubscribers(f)
 			for c := range f.conns {
 				c.unblock(errStranded)

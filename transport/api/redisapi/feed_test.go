@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 func TestClientsThatWaitAtTheirNodeAreServedInOrder(t *testing.T) {
@@ -137,6 +138,44 @@ func TestSubscribersAndWorkersWaitAsLongAsCommands(t *testing.T) {
 		worker.hear(time.Second, "EOF")
 		n.Fail(nil)
 		c.say("get k", "$-1")
+	})
+}
+
+func TestServerThatIsCutOffEndsItsConnections(t *testing.T) {
+	for timeout, why := range map[time.Duration]error{
+		0: api.CutOff("use another node"), time.Minute: api.ErrRemoved,
+	} {
+		config := Config{Timeout: timeout}
+		withConfig(t, config, scripting.NewestRedis(), scripting.NewestLanguage, func(n *node) {
+			c, waiting, subscriber, worker := n.dial(), n.dial(), n.dial(), n.dial()
+			c.say("incr n", ":1")
+			subscriber.say("subscribe news", "*3 …")
+			worker.say("blpop l 0", "")
+			n.Fail(&core.NotLeaderError{})
+			waiting.say("incr n", "")
+			n.Fail(fmt.Errorf("%w: %w", &core.NotLeaderError{}, why))
+			c.say("incr n; ping; multi; incr n; exec", "-TRYAGAIN …another node +PONG +OK +QUEUED "+
+				"-TRYAGAIN …another node EOF")
+			subscriber.hear(api.AliveTime, "EOF")
+			worker.hear(time.Second, "EOF")
+			n.Fail(nil)
+			waiting.hear(time.Second, ":2")
+		})
+	}
+}
+
+func TestLongTimeoutOutlastsTheLossOfTheQuorum(t *testing.T) {
+	config := Config{Timeout: time.Minute}
+	withConfig(t, config, scripting.NewestRedis(), scripting.NewestLanguage, func(n *node) {
+		c, cutOff := n.dial(), fmt.Errorf("%w: %w", &core.NotLeaderError{}, api.ErrCutOff)
+		n.Fail(cutOff)
+		c.say("incr n", "")
+		c.hear(30*time.Second, "")
+		n.Fail(nil)
+		c.hear(time.Second, ":1")
+		n.Fail(cutOff)
+		c.say("incr n", "")
+		c.hear(time.Minute, "-TRYAGAIN … EOF")
 	})
 }
 

@@ -25,6 +25,7 @@ const (
 	noMachineReply = "-LOADING the machine of --api.redis.machine does not exist; see raft-client " +
 		"machine create\r\n"
 	unknownMachineReply = "-LOADING the machine of --api.redis.machine is not available yet\r\n"
+	cutOffReply         = "-LOADING this server is cut off from its cluster; use another\r\n"
 )
 
 // named serves the machine of Config.Machine. All that a Server keeps belongs to one history, so
@@ -82,9 +83,13 @@ func (n *named) look() (inner *Server, absence context.Context, reply string) {
 	if n.view != nil {
 		return n.inner, nil, ""
 	}
-	reply = unknownMachineReply
-	if errors.Is(err, core.ErrNoMachine) {
+	switch {
+	case errors.Is(err, core.ErrNoMachine):
 		reply = noMachineReply
+	case errors.Is(err, api.ErrCutOff):
+		reply = cutOffReply
+	default:
+		reply = unknownMachineReply
 	}
 	if reply == noMachineReply && !n.isLogged {
 		s.log.Warn("the Redis API waits for its machine", "machine", s.config.Machine, "err", err,
@@ -151,7 +156,7 @@ func (n *named) refuse(ctx context.Context, link net.Conn, reply string) {
 			return
 		}
 		_ = link.SetWriteDeadline(time.Now().Add(api.StallTime))
-		if _, failed := link.Write([]byte(reply)); failed != nil || err != nil {
+		if _, failed := link.Write([]byte(reply)); failed != nil || err != nil || reply == cutOffReply {
 			return
 		}
 	}

@@ -28,6 +28,7 @@ type clientSession struct {
 	lacksStatus bool            // the user was refused a query that needs the right to read the status
 	atLeast     core.Index      // see queryAt
 	mayNotServe bool            // the user may not call serveCommand
+	isCutOff    bool            // a request has got api.ErrCutOff
 }
 
 // unheard is the core.Caller of a request whose reply does not matter.
@@ -139,6 +140,8 @@ func (s *clientSession) send(
 	kind core.RequestKind, data []byte, retry api.Retry,
 ) (core.Reply, error) {
 	retry.Timeout, retry.Closed = cmp.Or(s.timeout, s.server.config.Timeout), s.left
+	// A longer timeout is meant to outlast an outage: job queues lose a job if a command fails.
+	retry.CutOff = retry.Timeout > defaultTimeout
 	r := core.Request{
 		Group: core.DefaultGroup, Kind: kind, Level: core.Linearizable, Data: data,
 		Credentials: s.credentials,
@@ -147,6 +150,7 @@ func (s *clientSession) send(
 		r.Level, r.AtLeast = core.Stale, s.atLeast
 	}
 	reply, err := s.sender.Do(s.server.ctx, s.server.batched, r, retry)
+	s.isCutOff = s.isCutOff || errors.Is(err, api.ErrCutOff)
 	if err == core.ErrClosed && isClosed(s.left) {
 		err = errHungUp
 	}
