@@ -31,6 +31,9 @@ func (g *Gateway) DescribeFor(ctx context.Context) (core.Description, error) {
 			return last.Description, nil
 		}
 	}
+	if g.isAlone() {
+		return core.Description{}, errAlone()
+	}
 	if err := g.awaitPassword(ctx); err != nil {
 		return core.Description{}, err
 	}

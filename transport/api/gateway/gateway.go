@@ -87,12 +87,12 @@ type routed struct{ *Gateway }
 
 // Submit implements core.Service.
 func (g routed) Submit(requests []core.Request) {
-	v, all := g.view.Load(), cmp.Or(g.host, g.Gateway).view.Load()
+	v, all := g.view.Load(), g.hostView()
 	for _, r := range requests {
 		route := client.Route{FirstHistory: true}
-		switch {
-		case v.split != nil:
-			r.Caller.Replied(r.Token, core.Reply{Err: v.split})
+		switch err := cmp.Or(v.split, g.refusalOf(&r)); {
+		case err != nil:
+			r.Caller.Replied(r.Token, core.Reply{Err: err})
 			continue
 		case r.Node != 0:
 			if route.Only = cmp.Or(all.addresses[r.Node], v.addresses[r.Node]); route.Only == "" {
@@ -174,6 +174,12 @@ func ofGateway(s core.NodeStatus) core.NodeStatus {
 
 // Authorize implements core.Guard.
 func (g *Gateway) Authorize(ctx context.Context, a core.Action) error {
+	switch isAlone := g.isAlone(); {
+	case isAlone && g.hostView().reach.isOpen: // as the client would answer after its wait
+		return nil
+	case isAlone:
+		return errAlone()
+	}
 	if err := g.awaitPassword(ctx); err != nil {
 		return err
 	}

@@ -212,10 +212,15 @@ func (m *machine) idle() time.Duration { return time.Since(time.Unix(0, m.used.L
 func (m *machine) Submit(requests []core.Request) {
 	m.touch()
 	last := m.round.Load()
-	if m.isInDoubt(last) || m.isOld(last) && slices.ContainsFunc(requests, isRoutedByView) {
+	if m.isInDoubt(last) || m.isOld(last) && m.needsView(requests) {
 		m.demandPoll()
 	}
 	m.service.Submit(requests)
+}
+
+// needsView reports whether the view decides where some requests go, or that they are refused.
+func (m *machine) needsView(requests []core.Request) bool {
+	return slices.ContainsFunc(requests, isRoutedByView) || m.gateway.missesMajority()
 }
 
 // isRoutedByView reports whether the gateway chooses the node for a request, and not its client.

@@ -31,6 +31,8 @@ type view struct {
 	addresses map[core.NodeID]string // addresses of the nodes that answered
 	ids       []core.NodeID          // ids of the nodes that answered
 	replicas  []core.NodeID          // nodes that have the machine; ready lists only these
+	following []core.NodeID          // nodes that know a leader
+	reach     reach
 
 	hasPrompt  bool  // a node has answered, and is not overdue
 	isReplaced bool  // only nodes of a sibling answer; see isSibling
@@ -66,6 +68,9 @@ type poller struct {
 	addresses []string
 	polled    map[string]*polled // by address
 	polls     int
+	polledAt  time.Time
+	watched   time.Duration // the time since the first poll; see maxPollGap
+	reach     reach
 	missing   error // an up-to-date node reports that the machine does not exist
 	failure   error // the error of the last failed request
 }
@@ -109,6 +114,10 @@ func (p *poller) poll(ctx context.Context, sparesRelays bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.polls++
+	if !p.polledAt.IsZero() {
+		p.watched += min(time.Since(p.polledAt), maxPollGap)
+	}
+	p.polledAt = time.Now()
 	if p.missing != nil {
 		return false
 	}
@@ -174,6 +183,11 @@ func (p *poller) publish() *view {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v := &view{origin: p.origin, addresses: map[core.NodeID]string{}}
+	if p.host == nil {
+		p.reach = p.reach.advance(p.watched)
+	} else {
+		p.reach = p.reach.advance(p.hostView().reach.now)
+	}
 	var overdue []node
 	var stranger *core.NodeStatus
 	for _, address := range p.addresses {
@@ -189,6 +203,7 @@ func (p *poller) publish() *view {
 			overdue = append(overdue, n)
 		default:
 			v.add(n)
+			p.reach.record(last.status)
 		}
 	}
 	v.hasPrompt = len(v.ids) > 0
@@ -206,6 +221,8 @@ func (p *poller) publish() *view {
 		v = &view{origin: p.origin, best: node{status: unreached(p.origin, nil)}, split: err}
 		v.best.status.Unreached = err.Error()
 	}
+	p.reach.learnVoters(&v.best.status)
+	v.reach = p.reach
 	p.view.Store(v)
 	return v
 }
@@ -294,6 +311,9 @@ func (v *view) add(n node) {
 		n.rank = relaying
 	} else {
 		v.replicas = append(v.replicas, n.status.Node)
+	}
+	if g, _ := n.status.Group(core.DefaultGroup); g.Leader != 0 {
+		v.following = append(v.following, n.status.Node)
 	}
 	if n.rank >= ready {
 		v.ready = append(v.ready, n.address)

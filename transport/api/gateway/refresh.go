@@ -81,6 +81,9 @@ func (m *machine) refreshIf(ctx context.Context, isOutdated func(*round) bool) {
 		return
 	}
 	m.demandPoll()
+	if m.host.isAlone() { // the poll would only time out
+		return
+	}
 	select {
 	case <-last.superseded:
 	case <-time.After(refreshTime):
