@@ -178,7 +178,7 @@ func (p *parts) replicasConfig() replicas.Config {
 }
 
 func newCluster(c Config) *cluster.State {
-	known := cluster.Config{Node: c.ID, APIListen: c.APIListen}
+	known := cluster.Config{Node: c.ID, APIListen: c.APIListen, CutOffAfter: c.cutOffAfter()}
 	for _, peer := range c.Peers {
 		known.Peers = append(known.Peers, cluster.Peer(peer))
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // openTransport opens the transports, as one.
@@ -79,6 +80,14 @@ const minPeerWait = 2 * time.Second
 
 // peerWait returns engine.Config.PeerWait. A long election timeout indicates a slow network.
 func (c Config) peerWait() time.Duration { return max(minPeerWait, 2*c.Election) }
+
+// cutOffElections is the least number of election timeouts in Config.cutOffAfter.
+const cutOffElections = 4
+
+// cutOffAfter returns the time without a quorum after which clients no longer wait at the node.
+func (c Config) cutOffAfter() time.Duration {
+	return max(api.CutOffTime, cutOffElections*c.Election)
+}
 
 // promise returns how long the node refuses votes for the sake of a leader's lease.
 func (c Config) promise() time.Duration {

@@ -21,7 +21,8 @@ import (
 //
 //	route.Host           gives it the group of its machine
 //	Monitor.Measure      counts and traces it, if there is a monitor
-//	formingGate          refuses it while a new cluster has fewer than three voters
+//	Router.ForClients    tells a client not to wait, if the node is cut off
+//	discoveryGate        refuses it while a new cluster has fewer than three voters
 //	guard.Guard          checks its user and quota
 //	Enabler.Gate         delays a command of which the leader has not learned yet
 //	route.Router         answers it if it is about the directory; else passes it on by its group, to
@@ -69,12 +70,14 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
 		Transfer: p.machines.Transfer, ScriptIn: p.scriptIn, SubmitScript: p.machines.SubmitScript,
 		LeaderIfStalled: p.keeper.LeaderIfStalled, IsUnrestored: p.isUnrestored,
+		IsSuperseded: p.isSuperseded,
 	})
 	if p.guard, err = guard.New(p.guardConfig(p.enabler.Gate(below, p.callAtGate))); err != nil {
 		return l, err
 	}
 	clients, program, routes := core.Service(p.guard), p.guard.Trusted(), p.guard.Routes()
 	clients, program, routes = p.gated(clients), p.gated(program), p.gated(routes)
+	clients, routes = below.ForClients(clients), below.ForClients(routes)
 	if m := c.Monitor; m != nil {
 		m.Attach(n, p.replicas.Default().Machine(), below.Status)
 		clients, program, routes = m.Measure(clients), m.Measure(program), m.Measure(routes)
@@ -117,7 +120,7 @@ func (p *parts) relayConfig() relay.Config {
 	return relay.Config{
 		Node: p.config.ID, Log: p.config.Log, Silence: p.config.Election, Directory: p.cluster.Directory,
 		Holding: p.replicas.Report,
-		Address: p.cluster.MemberAddr,
+		Address: p.cluster.MemberAddr, IsSilent: p.node.IsSilent,
 		Answer: func(ctx context.Context, from core.NodeID, kind uint8, data []byte) ([]byte, error) {
 			return p.machines.AnswerCall(ctx, from, kind, data) // which needs the relay
 		},

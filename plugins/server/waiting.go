@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // roomPeriod is the time between two attempts to start on a full disk.
@@ -78,9 +79,28 @@ func (w *waiting) serve() (err error) {
 		},
 	})
 	if apis.TLS, err = c.APITLS.Load(c.Log); err == nil {
-		w.server, err = clients.Serve(apis, w)
+		w.server, err = clients.Serve(apis, waitingPort{w, time.Now()})
 	}
 	return err
+}
+
+// waitingPort is a waiting node as its clients see it. Like a node that runs, it is cut off once it
+// has had no quorum for Config.cutOffAfter.
+type waitingPort struct {
+	*waiting
+	opened time.Time
+}
+
+// Submit implements core.Service.
+func (p waitingPort) Submit(requests []core.Request) {
+	isCutOff := time.Since(p.opened) >= p.config.Load().cutOffAfter()
+	for i := range requests {
+		err := p.refusal()
+		if isCutOff && !requests[i].Local {
+			err = fmt.Errorf("%w: %w", err, api.CutOff("use another node"))
+		}
+		answer.With(&requests[i], nil, err)
+	}
 }
 
 // Close closes the ports, for the node or because it ends.

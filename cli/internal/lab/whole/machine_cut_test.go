@@ -61,7 +61,7 @@ func TestMachineOnANodeThatOnlyClientsReach(t *testing.T) {
 		o.Pass(10 * time.Second)
 		o.says("123", "cluster why", "1 more machine, the weakest tolerates 0 failures\n")
 		o.says("123", "machine list", fmt.Sprint("one      ready  ", only))
-		o.says(fmt.Sprint(only), "machine list", "warning: no endpoint reaches a leader of")
+		o.says(fmt.Sprint(only), "machine list", fmt.Sprint("one      ready  ", only))
 		o.says("123", "machine describe one", fmt.Sprintf("\nnode %d runs, but ", only))
 
 		o.each((*Host).Kill, only)

@@ -29,6 +29,8 @@ type Config struct {
 	APIListen string // host:port for clients
 	Peers     []Peer
 
+	CutOffAfter time.Duration // see node.Config
+
 	// Missing returns the members that discovery does not find. It is nil unless the cluster heals.
 	Missing func() []core.NodeID
 }
@@ -85,7 +87,11 @@ func (s *State) Directory() *directory.Directory {
 
 // CatchUp waits until the node has applied all that core.DefaultGroup had acknowledged
 // before the call. Errors: core.ErrClosed, and a core.ErrBusy that says what has failed.
+// A node that is cut off returns at once, with a core.ErrNotLeader that is an api.ErrCutOff.
 func (s *State) CatchUp(ctx context.Context) error {
+	if why := s.WhyCutOff(core.DefaultGroup); why != nil {
+		return fmt.Errorf("%w: %w", &core.NotLeaderError{}, why)
+	}
 	reply, err := new(api.Sender).Do(ctx, s.node, core.Request{
 		Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Linearizable,
 		User: access.NodeUser,

@@ -34,6 +34,9 @@ type Config struct {
 	// Address returns the address of a member of the cluster. No other node is served. It must not
 	// block.
 	Address func(core.NodeID) (core.Addr, bool)
+	// IsSilent reports whether the node has long had no message from another. It must not block.
+	// Nil: no node is.
+	IsSilent func(core.NodeID) bool
 	// Directory returns this node's copy of the directory. It must not block.
 	Directory func() *directory.Directory
 	// Local returns the service of this node's replica of a group, or nil. It must not block.

@@ -128,6 +128,7 @@ func (r *Relay) choose(g *directory.Group, to *route, c *call) (chosen core.Node
 		for _, node := range nodes {
 			switch {
 			case node == 0 || node == r.config.Node || slices.Contains(c.tried, node):
+			case r.isUnheard(node):
 			case !r.suspects[node]:
 				return node
 			case r.session(node) != nil && chosen == 0:
@@ -136,6 +137,16 @@ func (r *Relay) choose(g *directory.Group, to *route, c *call) (chosen core.Node
 		}
 	}
 	return chosen
+}
+
+// isUnheard reports whether a node has been silent for so long that no call should wait for it. It
+// greets such a node, whose welcome ends that.
+func (r *Relay) isUnheard(node core.NodeID) bool {
+	if r.config.IsSilent == nil || !r.config.IsSilent(node) {
+		return false
+	}
+	s := r.session(node)
+	return s == nil || s.envelope.Token == 0
 }
 
 // judge learns from the reply of a replica, and passes it on unless another may have a better one.

@@ -30,6 +30,9 @@ type Config struct {
 	LeaderIfStalled func(core.GroupID) core.NodeID
 	// IsUnrestored reports whether a machine waits for its restore.
 	IsUnrestored func(machine string) bool
+	// IsSuperseded reports whether another history has taken the place of this node's. It must not
+	// block.
+	IsSuperseded func() bool
 
 	Directory     func(core.Request) // answers a core.RequestDirectory
 	ChangeMembers func(core.Request) // answers a core.RequestChange; see isChecked

@@ -98,7 +98,9 @@ func (v *view) replicaStatus(ctx context.Context) core.NodeStatus {
 		}
 	}
 	c, why := &v.host.router.config, "the machine was dropped"
-	if v.isReadyIn(c.Cluster.Directory()) {
+	if c.Cluster.IsRemoved() { // no replica would answer
+		why = fmt.Sprintf("node %d was removed", c.Node)
+	} else if v.isReadyIn(c.Cluster.Directory()) {
 		ctx, cancel := context.WithTimeout(ctx, statusTime)
 		defer cancel()
 		s, err := c.Relay.Status(ctx, v.group)
@@ -141,11 +143,12 @@ func (v *view) DescribeFor(ctx context.Context) (core.Description, error) {
 	if err != nil {
 		return core.Description{}, err
 	}
-	reply, err := new(api.Sender).Do(ctx, v.host.guard.Trusted(), core.Request{
+	trusted := v.host.router.ForClients(v.host.guard.Trusted())
+	reply, err := new(api.Sender).Do(ctx, trusted, core.Request{
 		Group: v.group, Kind: core.RequestQuery, Level: core.Stale, AtLeast: g.AppliedIndex, Data: query,
 	}, api.Retry{NoLeader: true, Busy: true, Timeout: cluster.CatchUpLimit})
-	if errors.Is(err, core.ErrNotLeader) { // the client has not insisted on this node
-		err = api.ErrNoLeader
+	if errors.Is(err, core.ErrNotLeader) && !errors.Is(err, api.ErrCutOff) {
+		err = api.ErrNoLeader // the client has not insisted on this node
 	}
 	if err != nil {
 		return core.Description{}, fmt.Errorf("describe machine %s: %w", v.name, err)
