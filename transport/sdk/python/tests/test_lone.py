@@ -1,4 +1,4 @@
-"""The short path of a lone call agrees with http.client, and the answers of nodes take it."""
+"""Responses are read as by http.client, and the short path of a lone call changes no outcome."""
 
 import asyncio
 import http.client
@@ -40,28 +40,41 @@ def generated(r: random.Random) -> bytes:
                      data[:at] + data[at + 1:]])
 
 
+def well_formed(r: random.Random) -> bytes:
+    """Returns a response with a length, with chunks, or that ends with its connection."""
+    parts = [bytes(r.choices(b"0a\r\n", k=r.randrange(1, 40))) for _ in range(r.randrange(4))]
+    chunks = [b"%X%s\r\n%s\r\n" % (len(part), r.choice([b"", b";a=b"]), part) for part in parts]
+    whole, trailer = b"".join(parts), r.choice([b"", b"A: b\r\n"])
+    framing, body = r.choice([
+        (b"Content-Length: %d" % len(whole), whole), (b"Server: old", whole),
+        (b"Transfer-Encoding: Chunked", b"".join(chunks) + b"0\r\n" + trailer + b"\r\n")])
+    start = r.choice([start for start in STARTS if b"204" not in start])
+    fields = r.sample([b"Connection: close", b"Vary: a", b"vary: b", b"RAFT-LEADER:3"], 2)
+    return r.choice([b"\r\n", b"\n"]).join([start, framing, *fields, b"", body])
+
+
 class Lone(Case):
     def setUp(self) -> None:
         super().setUp()
         self.patch("tidelock._lone.LONE_SECONDS", PATIENCE)  # however busy the host is
 
-    def test_a_head_is_read_as_by_http_client(self) -> None:
-        r, taken = random.Random(1), 0
-        for _ in range(20000):
-            data = generated(r)
-            head, body = _heads.split(data, ID)
-            if head is None:
-                continue
-            taken += 1
-            file = io.BytesIO(data.replace(ID.encode(), b"-"))
-            sock: Any = type("Socket", (), {"makefile": lambda _: file})
+    def test_a_response_is_read_as_by_http_client(self) -> None:
+        r = random.Random(1)
+        for _ in range(2000):
+            data = well_formed(r)
+            sock: Any = type("Socket", (), {"makefile": lambda *_: io.BytesIO(data)})
             twin = http.client.HTTPResponse(sock, method="POST")
             twin.begin()
-            self.assertEqual((twin.status, twin.will_close, twin.length, file.read()),
-                             (head.status, False, head.length, body), data)
-            for name in [*twin.headers.keys(), "Raft-Leader", "Raft-Node"]:
+            head, rest = _heads.split(data, None)
+            assert head
+            body, at = _heads.Body(head), r.randrange(len(rest) + 1)
+            text = body.add(rest[:at]) + body.add(rest[at:])
+            if not body.has_ended:
+                body.end()
+            self.assertEqual((head.status, not body.is_reusable(), text),
+                             (twin.status, twin.will_close, twin.read()), data)
+            for name in [*twin.headers.keys(), "Raft-Leader"]:
                 self.assertEqual(head.getheader(name.lower()), twin.getheader(name), data)
-        self.assertTrue(2000 < taken < 18000, taken)
 
     def outcome(self, parts: List[bytes]) -> Tuple[object, int]:
         """Returns how a command on a used connection ends, and how often it was sent."""
@@ -82,16 +95,15 @@ class Lone(Case):
         proxy.close()
         return got, proxy.seen(b"echo")
 
-    def test_a_call_ends_as_with_http_client(self) -> None:
+    def test_a_call_ends_as_on_the_long_path(self) -> None:
         self.patch("tidelock._http.Connections.confirm", lambda *_: True)  # no history is stated
         r = random.Random(2)
         for _ in range(200):
             data = generated(r)
             at = r.choice([0, r.randrange(len(data) + 1)])
             got = self.outcome([data[:at], data[at:]])
-            with mock.patch("tidelock._heads._parse", return_value=None):
-                with mock.patch("tidelock._lanes.Lanes.is_idle", return_value=False):
-                    self.assertEqual(got, self.outcome([data]), data)
+            with mock.patch("tidelock._lanes.Lanes.is_idle", return_value=False):
+                self.assertEqual(got, self.outcome([data]), data)
 
     def test_a_request_is_that_of_a_batch(self) -> None:
         proxy = self.proxy(node=URL)

@@ -61,6 +61,8 @@ class Calls:
         try:
             return await self._carry_out(call, key, wait or 0)
         except BaseException as error:
+            if not isinstance(error, Error):  # nobody gets a key to repeat it with
+                self._dispatcher.settle(call)
             self._note_failure(call, error)
             raise
 
@@ -266,17 +268,10 @@ class Calls:
                 break
             if time.monotonic() + pause >= call.deadline:
                 break
-            await self._pause(call, pause)
+            await self._sleep(pause)
         call.give_up(problem)
         reason = earlier if earlier and problem.is_late else problem  # it says more
         return self._nodes.explain(reason, began)
-
-    async def _pause(self, call: Call, seconds: float) -> None:
-        try:
-            await self._sleep(seconds)
-        except BaseException:
-            self._dispatcher.settle(call)
-            raise
 
     def _may_have_new_token(self, call: Call) -> bool:
         """Reports whether the token is a function, or was set since a node has rejected it."""
@@ -285,21 +280,17 @@ class Calls:
 
     async def _attempt(self, call: Call) -> Answer:
         whole = call.command or call
-        try:
-            token = offered = await self._token_for(call)
-            if isinstance(token, Problem):
-                return token
-            if whole.caller.token is None and whole.given_key is None and call is whole:
-                whole.caller.token = token
-            elif isinstance(token := await self._admit(call, token), Problem):
-                return token
-            answer = await self._lone.send(call, token) if self._lone.is_free() else None
-            if not isinstance(answer, (Result, Problem)):
-                signal = self._runtime.signal()
-                answer = await self._submit(Attempt(call, token, signal.set, answer), signal)
-        except BaseException:  # cancelled or interrupted: nobody gets a key to repeat it with
-            self._dispatcher.settle(call)
-            raise
+        token = offered = await self._token_for(call)
+        if isinstance(token, Problem):
+            return token
+        if whole.caller.token is None and whole.given_key is None and call is whole:
+            whole.caller.token = token
+        elif isinstance(token := await self._admit(call, token), Problem):
+            return token
+        answer = await self._lone.send(call, token) if self._lone.is_free() else None
+        if not isinstance(answer, (Result, Problem)):
+            signal = self._runtime.signal()
+            answer = await self._submit(Attempt(call, token, signal.set, answer), signal)
         if isinstance(answer, Problem) and 401 in (answer.status, answer.proxy_status):
             whole.caller.rejected, whole.kept_token = token, None
             if token != offered and token == whole.caller.token:  # _admit ends the next attempt

@@ -9,7 +9,8 @@ import time
 from typing import Dict, Hashable, List, Optional, Sequence, Tuple, Union
 
 from . import _outcomes as outcomes
-from ._heads import Head, Response
+from ._foreign import Suppress
+from ._heads import Response
 from ._histories import NO_HISTORY
 from ._http import NoAnswer
 from ._jobs import Flag, Interrupt, Loop, Task, Wait, run_here
@@ -43,8 +44,8 @@ class _Use:
 class _Opening:
     """The opening of a session, which other flights wait for."""
 
-    def __init__(self) -> None:
-        self.ended = Flag()
+    def __init__(self, flight: Flight) -> None:
+        self.flight, self.ended = flight, Flag()
         self.problem: Optional[Problem] = None
 
 
@@ -63,20 +64,11 @@ class Dispatcher:
 
     def submit(self, attempt: Attempt, may_block: bool) -> None:
         """Begins an attempt. If it is alone and may block, it runs on the caller's thread."""
-        with self._lock:
-            if self._is_closed:
-                attempt.answer = outcomes.cancelled(attempt.is_sent)
-                if attempt.begun:
-                    attempt.begun.sock.close()
-                return
-            flight = self._lanes.add(attempt, may_block)
-            if flight is None:
-                if attempt.call.deadline < self._sweep_at or self._sweep_at == math.inf:
-                    self._plan_sweep(attempt.call.deadline)
-                return
-        run_here(self._fly(flight), flight.interrupt)
-        if attempt.answer is None:  # it has joined another flight
-            self._locked(lambda: self._plan_sweep(attempt.call.deadline))
+        try:
+            self._submit(attempt, may_block)
+        except BaseException:
+            self._locked(lambda: self._repair(attempt))
+            raise
 
     def is_idle(self) -> bool:
         """Reports whether a call would find no others to share a request with."""
@@ -99,7 +91,6 @@ class Dispatcher:
         """Ends an attempt whose caller has left."""
         with self._lock:
             self._end([attempt], False)
-            self._lanes.repair(attempt)
 
     def settle(self, call: Call) -> None:
         """Records that nobody will ask for the result of a call again."""
@@ -129,6 +120,36 @@ class Dispatcher:
                 exchange = Exchange(self._nodes, use.node, path, use.token, CLOSE_SECONDS, deadline,
                                     interrupt)
                 run_here(exchange.close_session(use.session), interrupt)
+
+    def _submit(self, attempt: Attempt, may_block: bool) -> None:
+        with self._lock:
+            if self._is_closed:
+                attempt.answer = outcomes.cancelled(attempt.is_sent)
+                if attempt.begun:
+                    attempt.begun.sock.close()
+                return
+            flight = self._lanes.add(attempt, may_block)
+            if flight is None:
+                if attempt.call.deadline < self._sweep_at or self._sweep_at == math.inf:
+                    self._plan_sweep(attempt.call.deadline)
+                return
+        run_here(self._fly(flight), flight.interrupt)
+        if attempt.answer is None:  # it has joined another flight
+            self._locked(lambda: self._plan_sweep(attempt.call.deadline))
+
+    def _repair(self, attempt: Attempt) -> None:
+        """Does what an exception on the caller's thread has left undone, at whatever point."""
+        self._end([attempt], False)
+        for owner, opening in list(self._openings.items()):
+            if opening.flight is attempt.flight and not opening.flight.is_launched:
+                del self._openings[owner]
+                opening.ended.set()
+        if self._loop.is_started:
+            self._sweep_at = math.inf
+            self._plan_sweep(0)
+            self._loop.ring()
+        with Suppress(RuntimeError):  # at exit, no thread can start
+            self._lanes.repair(attempt)
 
     def _forget(self, machine: Machine, is_gone: bool) -> None:
         for owner in [owner for owner in self._sessions if owner[2] == machine.path]:
@@ -256,14 +277,14 @@ class Dispatcher:
                 calls = [attempt.call for attempt in flight.attempts if attempt.answer is None]
                 if self._give_tickets(calls, token, node, machine):
                     return None
-                opening, own = self._openings.get(owner), _Opening()
+                opening, own = self._openings.get(owner), _Opening(flight)
                 if opening is None:
                     opening = self._openings[owner] = own
                     old = self._sessions.pop(_owner(token, node, machine), None)
             if opening is own:
                 await self._open(owner, machine, exchange, old.session if old else None, own)
             else:
-                with contextlib.suppress(InterruptedError):
+                with Suppress(InterruptedError):
                     await Wait(opening.ended, exchange.deadline)
             if opening.problem:
                 return opening.problem
@@ -292,7 +313,6 @@ class Dispatcher:
                 opened = dataclasses.replace(outcomes.lost(error), is_rerouted=is_interrupted)
         finally:
             with self._lock:
-                del self._openings[owner]
                 if isinstance(opened, Session):
                     history = opened.name.partition(".")[2]  # older nodes state it only here
                     self._note_history(machine, history, exchange.sent_at, True)
@@ -303,7 +323,8 @@ class Dispatcher:
                         del self._sessions[next(iter(self._sessions))]  # it is left to expire
                 else:
                     opening.problem = opened
-            opening.ended.set()
+                opening.ended.set()
+                self._openings.pop(owner, None)
 
     def _fail(self, attempts: List[Attempt], flight: Flight, problem: Optional[Problem]) -> None:
         node, machine, now = flight.node, flight.lane.machine, time.monotonic()
@@ -349,7 +370,7 @@ class Dispatcher:
                 self._learn(newest[0], newest[1], *origin)
             for attempt, answer in answers:
                 attempt.answer = attempt.answer or answer
-        if len(flight.attempts) == 1 and answers and isinstance(exchange.response, Head):
+        if len(flight.attempts) == 1 and answers and exchange.has_ended:
             flight.on_landing = answers[0][0].wake  # so the caller's next call is a lone one
             return
         for attempt, _ in answers:

@@ -7,8 +7,9 @@ import threading
 import time
 from typing import Callable, List, Optional
 
+from ._foreign import Suppress, is_foreign, is_of_handler
 from ._jobs import Flag, check_threads
-from ._sockets import Address, Patience, connect
+from ._sockets import Address, Patience, connect, timed_out
 
 ADDRESS_SECONDS = 0.25  # for each of several addresses of a proxy; it doubles with each round
 MAX_ADDRESSES = 64  # of one name; further ones are ignored
@@ -65,7 +66,7 @@ class Host:
         """Tries the addresses in turn, after resolve. Those that are silent get further rounds."""
         end, seconds = patience.end(), ADDRESS_SECONDS
         addresses = sorted(self.addresses, key=lambda a: a != self._last)
-        failure: OSError = socket.timeout("timed out")
+        failure = timed_out()
         while addresses and time.monotonic() < end:
             for address in list(addresses):
                 until = min(end, time.monotonic() + seconds) if len(addresses) > 1 else end
@@ -73,45 +74,47 @@ class Host:
                     sock = await connect(address, patience, until)
                     self._last = address
                     return sock
-                except InterruptedError:
-                    raise
-                except socket.timeout as error:
-                    failure = error
                 except OSError as error:
+                    if isinstance(error, InterruptedError) or is_foreign(error):
+                        raise
                     failure = error
-                    addresses.remove(address)
+                    if not isinstance(error, socket.timeout):
+                        addresses.remove(address)
             seconds *= 2
         raise failure
 
     def _begin(self) -> _Lookup:
         """Returns the lookup that runs. It needs a thread, as nothing can interrupt getaddrinfo."""
-        with self._lock:
-            if self._lookup:
-                return self._lookup
-            lookup = self._lookup = _Lookup()
+        lookup = _Lookup()
         try:
+            with self._lock:
+                if self._lookup:
+                    return self._lookup
+                self._lookup = lookup
             if not (self.is_name and self._start_thread(lookup)):
                 self._run(lookup, may_block=not self.addresses)
         except BaseException:  # such as a KeyboardInterrupt; the next request begins another
             self._lookup = None
+            lookup.ended.set()
             raise
         return lookup
 
     def _start_thread(self, lookup: _Lookup) -> bool:
-        try:
+        with Suppress(RuntimeError):  # at exit, no thread can start
             check_threads()
             threading.Thread(target=self._run, args=(lookup, True), name="tidelock resolver",
                              daemon=True).start()
-        except RuntimeError:  # at exit, no thread can start
-            return False
-        return True
+            return True
+        return False
 
     def _run(self, lookup: _Lookup, may_block: bool) -> None:
         try:
             if may_block:
                 self._keep(list(socket.getaddrinfo(self._name, self._port, 0, socket.SOCK_STREAM)))
         except Exception as error:
-            lookup.error = error
+            if is_of_handler(error):
+                raise
+            lookup.error = socket.gaierror(*error.args) if isinstance(error, OSError) else error
         if self.addresses and self.is_name:
             self._ended_at = time.monotonic()
             self._refresh_at = self._ended_at + FRESH_SECONDS
@@ -130,8 +133,7 @@ class Host:
 
 
 def _is_address(name: str) -> bool:
-    try:
+    with Suppress(ValueError):
         ipaddress.ip_address(name)
-    except ValueError:
-        return False
-    return True
+        return True
+    return False

@@ -2,7 +2,6 @@
 
 import base64
 import functools
-import http.client
 import math
 import re
 import socket
@@ -11,14 +10,14 @@ import threading
 import time
 import urllib.parse
 import urllib.request
-from typing import (Any, Callable, Dict, Generic, List, NamedTuple, Optional, Set, Tuple, TypeVar,
-                    cast)
+from typing import Any, Callable, Dict, Generic, List, NamedTuple, Optional, Set, Tuple, TypeVar
 
-from ._heads import Head, Response, split
+from ._foreign import Suppress, is_foreign
+from ._heads import BadResponse, Body, Response, split
 from ._histories import History, history_in
 from ._hosts import Host
 from ._jobs import Interrupt, is_ready, shut_down
-from ._sockets import READ_BYTES, Address, Patience, connect, receive, send, shake_hands
+from ._sockets import Address, Patience, connect, receive, send, shake_hands
 
 T = TypeVar("T")
 
@@ -28,7 +27,7 @@ IDLE_SECONDS = 50  # less than the minute after which many proxies drop a connec
 SHARED_SECONDS = 60  # for which an address counts as a balancer after another node has answered
 
 # The last three are what reading the page of a proxy raises.
-_FAILURES = (OSError, http.client.HTTPException, ValueError, LookupError, TypeError)
+FAILURES = (OSError, BadResponse, ValueError, LookupError, TypeError)
 # The reasons of OpenSSL for a certificate that either side rejects, and for a port without TLS.
 _BAD_CERTIFICATE = re.compile("CERTIFICATE|UNKNOWN_CA")
 _BAD_PROTOCOL = re.compile("VERSION|PROTOCOL|RECORD_LAYER|HANDSHAKE_FAILURE")
@@ -66,55 +65,6 @@ class Begun(Generic[T]):
         self.node, self.sock, self.unsent, self.at = node, sock, unsent, at
 
 
-class _Short(Exception):
-    """More has to arrive."""
-
-
-class _Received:
-    """What has arrived, as the socket and file that http.client parses. It never blocks.
-
-    http.client changes its state only once it has a whole head, or the whole size of a chunk. So a
-    step that ends with _Short can be repeated from mark.
-    """
-
-    def __init__(self) -> None:
-        self.data, self.has_ended = b"", False
-        self.at = self.mark = 0
-
-    def add(self, data: bytes) -> None:
-        self.data, self.has_ended = self.data[self.mark:] + data, not data
-        self.at = self.mark = 0
-
-    def makefile(self, mode: str) -> "_Received":
-        return self
-
-    def readline(self, limit: int) -> bytes:
-        at = self.at
-        end = self.data.find(b"\n", at, at + limit) + 1
-        if not end:
-            return self.read(limit)
-        self.at = end
-        return self.data[at:end]
-
-    def read(self, size: int) -> bytes:
-        if len(self.data) - self.at < size and not self.has_ended:
-            raise _Short
-        return self.read1(size)
-
-    def read1(self, size: int) -> bytes:
-        part = self.data[self.at:self.at + size]
-        if size and not part and not self.has_ended:
-            self.mark = self.at  # the size of the chunk has been taken
-            raise _Short
-        self.at += len(part)
-        return part
-
-    def close(self) -> None:
-        pass
-
-    flush = close
-
-
 class Route:
     """The way to a URL. Like urllib, it obeys http_proxy, https_proxy and no_proxy."""
 
@@ -149,13 +99,13 @@ class Connections:
         self._lock = threading.Lock()
         self._idle: List[Tuple[socket.socket, float]] = []
         self._is_closed = False
-        self._noted: Optional[Head] = None  # of the last response, if it was a usual one
+        self._noted: Optional[Response] = None  # the last response
 
     def describe(self, url: str) -> str:
         """Returns a URL for a message, with the address if the URL has a name."""
         return f"{url} at {self.address[4][0]}" if self.address and self.route.host.is_name else url
 
-    def confirm(self, head: Head) -> bool:
+    def confirm(self, head: Response) -> bool:
         """Is note, unless the node states another history than before. It then returns False."""
         if head is self._noted:
             self.heard_at = time.monotonic()
@@ -167,15 +117,14 @@ class Connections:
 
     def note(self, response: Response) -> None:
         """Records what a response says about the node."""
-        self._noted = response if isinstance(response, Head) else None
-        self.heard_at = time.monotonic()
+        self._noted, self.heard_at = None, time.monotonic()
         stated, node_id = history_in(response), response.getheader("raft-node")
         if not stated and response.status >= 500:
             return  # a proxy may have answered for a node that is down
         self.history = stated
         if node_id and self.node_id not in (None, node_id):
             self.shared_until = self.heard_at + SHARED_SECONDS
-        self.node_id = node_id
+        self.node_id, self._noted = node_id, response
 
     def close(self) -> None:
         with self._lock:
@@ -203,39 +152,41 @@ class Connections:
 
 
 class Link:
-    """A connection for one request of a job. Within its with block, all failures are NoAnswer."""
+    """A connection for one request of a job. Within its with block, its failures are NoAnswer.
+
+    The connection is kept only after one whole exchange without an exception.
+    """
 
     response: Response
     _begun: Optional[Begun[Any]] = None
-    _refusal = b""  # a body that stated_history has read, and that read has yet to return
+    _body: Optional[Body] = None  # None until the whole head of the response has arrived
+    _unread = b""  # of the body
 
     def __init__(self, connections: Connections, patience: Patience, interrupt: Interrupt) -> None:
         self._connections, self.patience, self._interrupt = connections, patience, interrupt
         self._sock: Optional[socket.socket] = None
-        self._received = _Received()
         self._is_sent = self._lacks_login = False
-        self._is_free = False  # the connection could take another request
+        self._is_free = False  # it has no request under way, apart from the rest of _body
 
     def __enter__(self) -> "Link":
         self._connections.active.add(self._interrupt)
         return self
 
     def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
-        connections, sock, received = self._connections, self._sock, self._received
+        connections, sock = self._connections, self._sock
         connections.active.discard(self._interrupt)
-        is_clean = self._is_free and received.at == len(received.data) and not received.has_ended
-        if sock and not (is_clean and error is None and connections.keep(sock)):
+        if sock and not (error is None and self._is_reusable() and connections.keep(sock)):
             if not isinstance(error, GeneratorExit):  # as when a child collects its parent's job
                 shut_down(sock)
             sock.close()
-        if isinstance(error, _FAILURES):
+        if isinstance(error, FAILURES) and not is_foreign(error):
             raise self._no_answer(error) from error
 
     async def connect(self) -> None:
         self._sock = self._connections.take()
         if self._sock is None:
             await self._dial()
-        self._is_free = True
+        self._is_free, self._body = True, None
 
     def adopt(self, begun: Begun[Any]) -> None:
         """Is connect for a request that is under way. The next send only finishes it."""
@@ -246,37 +197,39 @@ class Link:
         connections, route = self._connections, self._connections.route
         begun, self._begun = self._begun, None
         data = begun.unsent if begun else _written(request, route.prefix, route.lines)
-        self._is_sent, self._is_free = True, False
+        self._is_sent = True
         await self._exchange(request, data, begun.received if begun else b"")
         self.patience.alarm = None
         connections.note(self.response)
         return self.response
 
+    def has_ended(self) -> bool:
+        """Reports whether the whole response has arrived."""
+        return self._body is not None and self._body.has_ended
+
     async def stated_history(self) -> Optional[History]:
         """Returns the history that the response states. The body can still be read afterwards."""
         if self.response.status == 421:
-            self._refusal = await self.read_all(MAX_REFUSAL_BYTES)
-        return history_in(self.response, self._refusal)
+            self._unread = await self.read_all(MAX_REFUSAL_BYTES)
+        return history_in(self.response, self._unread if self.response.status == 421 else b"")
 
     async def prepare_next(self, limit: int) -> None:
         """Drops a response of at most limit bytes, so that another request can be sent."""
         await self.read_all(limit)
-        if self._sock and not self._is_free:
+        if self._sock and not self._is_reusable():
             self._sock.close()
             self._sock = None
             await self._dial()
 
     async def read(self) -> bytes:
         """Returns the next part of the body, or none at its end."""
-        response = self.response
-        if self._refusal:
-            part, self._refusal = self._refusal, b""
-            return part
-        if isinstance(response, Head):
-            self._is_free = True
-            return self._received.read1(len(self._received.data) - self._received.at)
-        part = b"" if response.length == 0 else await self._parse(response.read1, READ_BYTES)
-        self._is_free = not part and not response.will_close
+        assert self._sock and self._body
+        part, self._unread = self._unread, b""
+        while not part and not self._body.has_ended:
+            if data := await receive(self._sock, self.patience):
+                part = self._body.add(data)
+            else:
+                self._body.end()
         return part
 
     async def read_all(self, limit: int) -> bytes:
@@ -287,6 +240,9 @@ class Link:
             if len(body) > limit:
                 raise ValueError(f"the response has more than {limit} bytes")
         return bytes(body)
+
+    def _is_reusable(self) -> bool:
+        return self._is_free and (self._body is None or self._body.is_reusable())
 
     async def _dial(self) -> None:
         route, patience = self._connections.route, self.patience
@@ -303,34 +259,24 @@ class Link:
             self._sock, server_hostname=route.url.hostname, do_handshake_on_connect=False)
         await shake_hands(secure, self.patience)
 
-    async def _exchange(self, request: Request, data: memoryview, first: bytes = b"") -> None:
+    async def _exchange(self, request: Request, data: memoryview, received: bytes = b"") -> None:
         assert self._sock
-        try:
+        self._is_free, self._body, is_written = False, None, False
+        # The server may have answered, as with 413.
+        with Suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
             if data:
                 await send(self._sock, data, self.patience)
-        except (BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
-            pass  # the server may have answered, as with 413
-        received = self._received = _Received()
-        received.add(first or await receive(self._sock, self.patience))
-        if request_id := request.headers.get("X-Request-Id"):
-            head, body = split(received.data, request_id)
-            if head and head.length == len(body):
-                self.response, received.data = head, body
-                return
-        self.response = http.client.HTTPResponse(cast(Any, received), method=request.method)
-        await self._parse(self.response.begin)
-
-    async def _parse(self, step: Callable[..., T], *args: object) -> T:
-        """Repeats a step of http.client until enough has arrived for it."""
-        assert self._sock
-        received = self._received
+            is_written = True
         while True:
-            received.mark = received.at
-            try:
-                return step(*args)
-            except _Short:
-                pass
-            received.add(await receive(self._sock, self.patience))
+            response, received = split(received, request.headers.get("X-Request-Id"))
+            if response:
+                break
+            part = await receive(self._sock, self.patience)
+            if not part:
+                raise BadResponse("the connection has ended without a response")
+            received += part
+        self.response, self._body = response, Body(response)
+        self._unread, self._is_free = self._body.add(received), is_written
 
     async def _tunnel(self, proxy: urllib.parse.SplitResult) -> None:
         host, port = _address(self._connections.route.url)
@@ -339,7 +285,7 @@ class Link:
         await self._exchange(request, _written(request, "", _lines({"Host": _ascii(target)})))
         if self.response.status != 200:
             self._lacks_login = self.response.status == 407
-            raise OSError(f"the proxy has answered {self.response.status} to CONNECT")
+            raise BadResponse(f"the proxy has answered {self.response.status} to CONNECT")
 
     def _no_answer(self, error: BaseException) -> NoAnswer:
         connections, route, others = self._connections, self._connections.route, 0

@@ -4,7 +4,7 @@ A job is a coroutine that suspends only at a Wait, so the same code runs in both
 """
 
 import collections
-import contextlib
+import errno
 import functools
 import heapq
 import itertools
@@ -16,6 +16,8 @@ import sys
 import threading
 import time
 from typing import Any, Callable, Coroutine, Deque, Generator, List, Optional, Set, Tuple, Union
+
+from ._foreign import Suppress
 
 Task = Callable[[], object]
 Steps = Coroutine[Any, Any, None]
@@ -65,6 +67,23 @@ class Flag:
         self._waiters.discard(wake)
 
 
+class Latch:
+    """Wakes one thread once. Unlike threading.Event, it has no lock that an exception can leave."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._lock.acquire()
+
+    def set(self) -> None:
+        with Suppress(RuntimeError):  # it is set already
+            self._lock.release()
+
+    def block(self, seconds: Optional[float]) -> bool:
+        """Reports whether set was called before this time has passed."""
+        timeout = -1 if seconds is None else min(seconds, MAX_SLEEP_SECONDS)
+        return self._lock.acquire(timeout=timeout)
+
+
 class Wait:
     """Is awaited for whether a socket has become ready, or a flag set, before a monotonic time."""
 
@@ -103,11 +122,15 @@ def run_here(steps: Steps, interrupt: Interrupt) -> None:
         while True:
             has_come = _block(wait, interrupt)
             may_go_on = interrupt.attach(None)
-            wait = steps.send(has_come) if may_go_on else steps.throw(InterruptedError())
+            wait = steps.send(has_come) if may_go_on else steps.throw(_interrupted())
     except StopIteration:
         pass
     finally:
         steps.close()  # after a KeyboardInterrupt
+
+
+def _interrupted() -> OSError:
+    return InterruptedError(errno.EINTR, "interrupted")
 
 
 def _block(wait: Wait, interrupt: Interrupt) -> bool:
@@ -115,17 +138,17 @@ def _block(wait: Wait, interrupt: Interrupt) -> bool:
     if not isinstance(target, Flag):
         may_go_on = interrupt.attach(functools.partial(shut_down, target))
         return may_go_on and is_ready(target, wait.is_write, seconds)
-    woken = threading.Event()
+    woken = Latch()
     target.add(woken.set)
     try:
-        return interrupt.attach(woken.set) and woken.wait(seconds)
+        return interrupt.attach(woken.set) and woken.block(seconds)
     finally:
         target.remove(woken.set)
 
 
 def shut_down(sock: socket.socket) -> None:
     """Ends a connection, also if a thread waits for it, or the child of a fork has it open."""
-    with contextlib.suppress(OSError):  # SSLSocket's own method is not for threads
+    with Suppress(OSError):  # SSLSocket's own method is not for threads
         socket.socket.shutdown(sock, socket.SHUT_RDWR)
 
 
@@ -166,8 +189,12 @@ class Loop:
         self._new.append((seconds and time.monotonic() + seconds, task))
         if self._is_asleep:
             self._is_asleep = False
-            with contextlib.suppress(OSError):  # it has rung already, or the thread has ended
-                self._bell.send(b"\0")
+            self.ring()
+
+    def ring(self) -> None:
+        """Wakes the thread, also if an exception has kept after from doing so."""
+        with Suppress(OSError):  # it has rung already, or the thread has ended
+            self._bell.send(b"\0")
 
     def run(self, job: Callable[[], Steps], interrupt: Interrupt) -> None:
         """Begins a job."""
@@ -235,7 +262,7 @@ class Loop:
             if job.interrupt.attach(None) or has_come is None:
                 wait = job.wait = job.steps.send(has_come)
             else:
-                wait = job.wait = job.steps.throw(InterruptedError())
+                wait = job.wait = job.steps.throw(_interrupted())
         except StopIteration:
             return
         self._jobs.add(job)

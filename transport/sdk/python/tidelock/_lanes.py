@@ -34,7 +34,6 @@ class Attempt:
                  begun: Optional[Begun[Node]] = None) -> None:
         self.call, self.token, self.wake, self.begun = call, token, wake, begun
         self.answer: Optional[Answer] = None
-        self.lane: Optional[Lane] = None
         self.flight: Optional[Flight] = None
         self.is_sent = begun is not None
         # The start of its time behind other calls for which the deadline has not been extended.
@@ -120,7 +119,7 @@ class Lanes:
 
     def add(self, attempt: Attempt, may_block: bool) -> Optional[Flight]:
         """Queues an attempt. If it is alone and may block, it gets a flight for the caller."""
-        lane = attempt.lane = self._lane_of(attempt)
+        lane = self._lane_of(attempt)
         if attempt.begun:
             flight = attempt.flight = self._add_flight(lane, False)
             flight.attempts, flight.has_boarded, flight.node = [attempt], True, attempt.begun.node
@@ -146,13 +145,17 @@ class Lanes:
         return not self._prompt and not self._is_crowded
 
     def repair(self, attempt: Attempt) -> None:
-        """Does what the caller's thread has left undone, as after a KeyboardInterrupt."""
-        lane, flight = attempt.lane, attempt.flight
-        if flight and not flight.is_launched:
-            self.land(flight)
-        if lane:
-            for idle in [f for f in lane.flights if not (f.is_launched or f.has_boarded)]:
-                self._remove(idle)
+        """Derives all from the queues and flights, after an exception on the caller's thread."""
+        self.extend_deadlines()
+        self._blocked, self._starved, self._behind, self._counts = {}, {}, {}, {}
+        self._prompt = self._held = 0
+        for lane in self._lanes.values():
+            lane.has_timer = False
+            lane.flights = [f for f in lane.flights
+                            if f.is_launched or (f.has_boarded and f is not attempt.flight)]
+            for flight in lane.flights:
+                self._count(flight, 1)
+        for lane in list(self._lanes.values()):
             self._pump(lane)
 
     def board(self, flight: Flight) -> None:
@@ -288,19 +291,22 @@ class Lanes:
         node = self._nodes.for_call(lane.machine, lane.is_local, lane.locates)
         flight = Flight(lane, node, is_held)
         lane.flights.append(flight)
-        if not is_held:
-            self._counts[lane.account] = self._counts.get(lane.account, 0) + 1
-        self._held, self._prompt = self._held + is_held, self._prompt + (not is_held)
+        self._count(flight, 1)
         return flight
 
     def _remove(self, flight: Flight) -> None:
         flight.lane.flights.remove(flight)
-        if not flight.is_held:
-            account = flight.lane.account
-            self._counts[account] -= 1
-            if not self._counts[account]:
-                del self._counts[account]
-        self._held, self._prompt = self._held - flight.is_held, self._prompt - (not flight.is_held)
+        self._count(flight, -1)
+
+    def _count(self, flight: Flight, change: int) -> None:
+        if flight.is_held:
+            self._held += change
+            return
+        self._prompt += change
+        account = flight.lane.account
+        self._counts[account] = self._counts.get(account, 0) + change
+        if not self._counts[account]:
+            del self._counts[account]
 
     def _pump(self, lane: Lane) -> None:
         """Begins a flight for the queue, or makes sure that _pump runs again when one may."""
@@ -355,9 +361,9 @@ class Lanes:
             attempts = flight.open_attempts()
             if n > 0 and len(attempts) > 2 * len(lane.queue):
                 break
+            lane.queue.extend(attempts)  # first, so that no exception loses one
             for attempt in attempts:
                 attempt.flight, attempt.queued_at = None, time.monotonic()
-            lane.queue.extend(attempts)
             self._remove(flight)
             flight.interrupt.set()
         return 0

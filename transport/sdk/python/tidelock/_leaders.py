@@ -5,15 +5,16 @@ waits for the search: the client moves only to a node that has answered recently
 """
 
 import contextlib
-import math
 import time
 
+from ._foreign import Suppress
 from ._http import NoAnswer
 from ._jobs import Interrupt, Loop
 from ._machines import Machine
 from ._nodes import RECHECK_SECONDS, Node, Nodes
 
 HEARD_SECONDS = 10  # for which a response shows that a node is reachable, and has its id
+PROBE_SECONDS = 60  # after which a probe has ended, or has never begun
 
 
 class Leaders:
@@ -55,7 +56,7 @@ class Leaders:
                     self._move(machine, node)
             node.identify_at = time.monotonic() + RECHECK_SECONDS
 
-        with contextlib.suppress(RuntimeError):  # in atexit, no thread can start
+        with Suppress(RuntimeError):  # in atexit, no thread can start
             self._loop.start()
-            node.identify_at = math.inf
+            node.identify_at = time.monotonic() + PROBE_SECONDS
             self._loop.run(probe, interrupt)

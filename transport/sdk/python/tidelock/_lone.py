@@ -1,21 +1,25 @@
 """The short path of a call that has its client to itself: one write, and one complete answer.
 
 It needs no lane, flight or job, and with asyncio no other thread. It handles no failure: unless the
-usual answer comes soon, the Dispatcher takes over the connection with all that has arrived.
+usual answer comes soon, the Dispatcher takes over the connection with all that has arrived. After
+an exception, nothing more is sent on that connection.
 """
 
 import math
 import random
+import socket
 import time
 from typing import Optional, Union
 
 from . import _heads as heads
 from ._dispatch import Dispatcher
-from ._http import Begun
+from ._foreign import is_foreign
+from ._http import FAILURES, Begun
+from ._jobs import shut_down
 from ._nodes import Node, Nodes
 from ._outcomes import Answer, is_progress
 from ._runtime import Runtime
-from ._sockets import READ_BYTES
+from ._sockets import NOT_READY, READ_BYTES
 from ._tokens import Secret
 from ._values import decode
 from ._wire import Call, answer_in, batch_body
@@ -79,27 +83,45 @@ class Lone:
             + f"{histories}Content-Length: {len(body)}\r\n\r\n").encode() + body)
 
     async def _exchange(self, call: Call, begun: Begun[Node], request_id: str) -> Optional[Answer]:
-        sock, connections = begun.sock, begun.node.connections
-        until = min(begun.at + LONE_SECONDS, call.deadline)
+        sock, until = begun.sock, min(begun.at + LONE_SECONDS, call.deadline)
         try:
             begun.unsent = begun.unsent[sock.send(begun.unsent):]
-            while True:
-                if begun.unsent or not await self._runtime.is_readable(sock, until):
-                    return None
+        except OSError as error:
+            _stop(sock, error)
+            return None
+        while not begun.unsent and await self._runtime.is_readable(sock, until):
+            try:
                 begun.received += (part := sock.recv(READ_BYTES))
                 head, body = heads.split(begun.received, request_id)
-                if not part or not head or not len(body) <= head.length <= MAX_LONE_BYTES:
+                if not part or not head or not head.has_lines or not head.stays_open:
                     return None
-                if len(body) == head.length:
-                    break
-            line = decode(body)
-            answer = answer_in(line)
-            is_one_line = body.find(b"\n") == len(body) - 1
-            if not is_one_line or line["call"] != 0 or not is_progress(answer):
+                if head.length is None or not len(body) <= head.length <= MAX_LONE_BYTES:
+                    return None
+                if len(body) < head.length:
+                    continue
+                answer = _only_answer(body)
+            except FAILURES as error:
+                _stop(sock, error)
                 return None
-        except (OSError, ValueError, LookupError, TypeError):
-            return None  # the Dispatcher meets the same fault, and reports it
-        if not connections.confirm(head):
-            return None
-        self._dispatcher.learn(call, answer, begun.node, head, begun.at)
-        return answer
+            if answer is None or not begun.node.connections.confirm(head):
+                return None
+            self._dispatcher.learn(call, answer, begun.node, head, begun.at)
+            return answer
+        return None
+
+
+def _only_answer(body: bytes) -> Optional[Answer]:
+    """Returns the final answer of a body that has just that line."""
+    if body.find(b"\n") != len(body) - 1:
+        return None
+    line = decode(body)
+    answer = answer_in(line)
+    return answer if line["call"] == 0 and is_progress(answer) else None
+
+
+def _stop(sock: socket.socket, error: BaseException) -> None:
+    """Ends a connection that has failed, which the Dispatcher then reports."""
+    if is_foreign(error):
+        raise error
+    if not isinstance(error, NOT_READY):
+        shut_down(sock)

@@ -10,6 +10,7 @@ import time
 import urllib.parse
 from typing import Callable, Dict, Iterable, List, Optional, Set
 
+from ._foreign import Suppress, is_foreign
 from ._heads import Response
 from ._histories import NO_HISTORY, History, choose, is_settled
 from ._http import Connections, Link, NoAnswer, Request, Route
@@ -228,7 +229,9 @@ class Nodes:
         poll = _Poll(refusing, stated)
         try:
             self._loop.start()
-        except RuntimeError:  # in atexit, no thread can start
+        except RuntimeError as error:  # in atexit, no thread can start
+            if is_foreign(error):
+                raise
             for node in self.all:
                 if node is not refusing:
                     await self._ask(node, poll, Interrupt())
@@ -402,25 +405,23 @@ class Nodes:
             is_used = quiet is self.current or self._may_serve(quiet)
             if not is_used or quiet.connections.heard_at > since:
                 return
-            try:
-                self._loop.start()
-            except RuntimeError:  # in atexit, no thread can start
-                return
-            for node in [quiet, *self.all]:
-                if node in quiet.probes:
-                    continue
-                interrupt = quiet.probes[node] = Interrupt()
-                delay = 0 if node is quiet else lead
-                self._loop.run(functools.partial(self._probe, node, quiet, since, delay), interrupt)
+            with Suppress(RuntimeError):  # in atexit, no thread can start
+                for node in [quiet, *self.all]:
+                    if node not in quiet.probes:
+                        delay, interrupt = 0 if node is quiet else lead, Interrupt()
+                        probe = functools.partial(self._probe, node, quiet, since, delay, interrupt)
+                        self._loop.run(probe, interrupt)
+                        quiet.probes[node] = interrupt
 
-    async def _probe(self, node: Node, quiet: Node, since: float, delay: float) -> None:
+    async def _probe(self, node: Node, quiet: Node, since: float, delay: float,
+                     own: Interrupt) -> None:
         """Moves the client to a node if that answers before the quiet one does."""
         try:
             with contextlib.suppress(InterruptedError):
                 await Wait(Flag(), time.monotonic() + delay)
                 if quiet.connections.heard_at > since:
                     return
-                if not await self.lives(node, quiet.probes[node]):
+                if not await self.lives(node, own):
                     return
                 for interrupt in quiet.probes.copy().values():
                     interrupt.set()
@@ -432,7 +433,7 @@ class Nodes:
                 self.note(node, lost(error), None)
         finally:
             with self._lock:
-                del quiet.probes[node]
+                quiet.probes.pop(node, None)
 
     def _plan_recheck(self, node: Node) -> None:
         interrupt = Interrupt()
@@ -443,7 +444,7 @@ class Nodes:
             node.recheck_at = time.monotonic() + RECHECK_SECONDS
 
         node.recheck_at = time.monotonic() + self._settings.attempt + RECHECK_SECONDS
-        with contextlib.suppress(RuntimeError):  # in atexit, no thread can start
+        with Suppress(RuntimeError):  # in atexit, no thread can start
             self._loop.run(recheck, interrupt)
 
     async def lives(self, node: Node, interrupt: Interrupt) -> bool:

@@ -6,12 +6,11 @@ never suspend, so run_blocking needs no event loop.
 
 import asyncio
 import collections
-import contextlib
 import socket
-import threading
 from typing import Any, Awaitable, Coroutine, Deque, Optional, Protocol, TypeVar, cast
 
-from ._jobs import MAX_SLEEP_SECONDS, is_ready, seconds_until
+from ._foreign import Suppress
+from ._jobs import Latch, is_ready, seconds_until
 
 T = TypeVar("T")
 
@@ -60,17 +59,9 @@ def run_blocking(rules: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("the rules have waited without their Runtime")
 
 
-class _ThreadSignal:
-    def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._lock.acquire()
-
-    def set(self) -> None:
-        with contextlib.suppress(RuntimeError):  # it is set already
-            self._lock.release()
-
+class _ThreadSignal(Latch):
     async def wait(self, seconds: Optional[float] = None) -> None:
-        self._lock.acquire(timeout=-1 if seconds is None else min(seconds, MAX_SLEEP_SECONDS))
+        self.block(seconds)
 
 
 class Asyncio:
@@ -111,16 +102,19 @@ class Asyncio:
 
         loop, descriptor = asyncio.get_running_loop(), sock.fileno()
         future: "asyncio.Future[bool]" = loop.create_future()
-        try:
-            loop.add_reader(descriptor, end, True)
-        except NotImplementedError:  # on Windows, the background thread has to wait
-            return False
         timer = loop.call_later(seconds_until(until), end, False)
-        try:
-            return await future
-        finally:
-            timer.cancel()
-            loop.remove_reader(descriptor)
+        with Suppress(NotImplementedError):  # on Windows, the background thread has to wait
+            try:
+                loop.add_reader(descriptor, end, True)
+                has_come = await future
+                loop.remove_reader(descriptor)  # not in finally, which an exception could cut short
+            except BaseException:
+                loop.remove_reader(descriptor)
+                raise
+            finally:
+                timer.cancel()
+            return has_come
+        return False
 
 
 class _Waker:
@@ -135,15 +129,16 @@ class _Waker:
         self._futures.append(future)
         if not self._is_due:
             self._is_due = True
-            with contextlib.suppress(RuntimeError):  # the loop is closed
-                self.loop.call_soon_threadsafe(self._drain)
+            with Suppress(RuntimeError):  # the loop is closed
+                for _ in range(2):  # the exception of a signal handler may end one of them
+                    self.loop.call_soon_threadsafe(self._drain)
 
     def _drain(self) -> None:
         self._is_due = False
         while self._futures:
-            future = self._futures.popleft()
-            if not future.done():
-                future.set_result(None)
+            if not self._futures[0].done():
+                self._futures[0].set_result(None)
+            self._futures.popleft()
 
 
 class _LoopSignal:

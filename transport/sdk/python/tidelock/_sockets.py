@@ -12,6 +12,8 @@ from ._jobs import Flag, Wait
 
 READ_BYTES = 64 << 10  # more than a record of TLS, so no data stays behind where poll misses it
 
+NOT_READY = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
+
 _CONNECTING = (0, errno.EINPROGRESS, errno.EWOULDBLOCK)
 
 Address = Tuple[Any, ...]  # as getaddrinfo returns it
@@ -39,7 +41,11 @@ class Patience:
             again = ring()
             self.alarm = None if again is None else (again, ring)
         if not await Wait(target, until, is_write) or time.monotonic() > self.deadline:
-            raise socket.timeout("timed out")
+            raise timed_out()
+
+
+def timed_out() -> OSError:
+    return socket.timeout(errno.ETIMEDOUT, "timed out")
 
 
 async def connect(address: Address, patience: Patience, until: float) -> socket.socket:
@@ -89,5 +95,5 @@ async def receive(sock: socket.socket, patience: Patience) -> bytes:
         await patience.wait(sock, is_write)
         try:
             return sock.recv(READ_BYTES)
-        except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError) as want:
+        except NOT_READY as want:
             is_write = isinstance(want, ssl.SSLWantWriteError)

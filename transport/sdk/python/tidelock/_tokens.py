@@ -7,6 +7,7 @@ import json
 import re
 from typing import Any, Awaitable, Callable, Dict, FrozenSet, Hashable, Optional, Protocol, Union
 
+from ._foreign import Suppress, is_of_handler
 from ._outcomes import Problem, no_token
 from ._runtime import Runtime
 
@@ -51,6 +52,8 @@ def ask(source: _Source) -> Union[Secret, Problem, Awaitable[Optional[str]]]:
             return _checked(token)
         return token
     except Exception as error:
+        if is_of_handler(error):
+            raise
         return no_token(repr(error), False)
 
 
@@ -63,6 +66,8 @@ async def resolve(asked: Awaitable[Optional[str]], runtime: Runtime,
     try:
         return _checked(await runtime.resolve(asked, deadline))
     except Exception as error:
+        if is_of_handler(error):
+            raise
         problem = no_token(repr(error), False)
         problem.is_token_late = isinstance(error, TimeoutError)
         return problem
@@ -125,11 +130,10 @@ def _parse(text: str) -> Optional[Secret]:
 
 def _claims_of(token: Secret) -> Dict[str, str]:
     """Returns each value as a text, since to Python, 1, 1.0 and true are equal."""
-    try:
+    with Suppress(ValueError, AttributeError, RecursionError):
         _, payload, _ = token.split(".")
         claims = json.loads(base64.urlsafe_b64decode(payload + "=="),
                             parse_float=lambda digits: {"@number": digits})
         return {name: json.dumps(value, sort_keys=True) for name, value in claims.items()
                 if value is not None and name not in _RENEWED_CLAIMS}
-    except (ValueError, AttributeError, RecursionError):
-        return {}
+    return {}

@@ -10,6 +10,8 @@ import math
 import uuid
 from typing import Any, Callable, ClassVar, Dict, List, Mapping, Optional, Protocol, Sequence, Union
 
+from ._foreign import is_of_handler
+
 
 class _Dataclass(Protocol):
     __dataclass_fields__: ClassVar[Dict[str, Any]]
@@ -70,6 +72,8 @@ def decode(text: bytes) -> Any:
         source = text.strip().decode("utf-8", "surrogatepass")
         value, end = (_load_tagged if '"@' in source else _load).raw_decode(source)
     except (TypeError, RecursionError) as error:
+        if is_of_handler(error):
+            raise
         raise ValueError(f"not the JSON of a value: {error}") from error
     if end < len(source):
         raise ValueError(f"the JSON ends after {end} of {len(source)} characters")
@@ -185,6 +189,8 @@ def _convert(v: object, encode: Optional[Encode]) -> object:
     try:
         encoded = encode(v)
     except Exception as error:
+        if is_of_handler(error):
+            raise
         raise _Unfit(ValueError if isinstance(error, ValueError) else TypeError,
                      f"encode has failed for a {type(v).__name__}: {error!r}") from error
     if encoded is None:  # as from a function that has no branch for the type

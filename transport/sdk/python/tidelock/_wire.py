@@ -9,7 +9,8 @@ import urllib.parse
 from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple, Union
 
 from . import _outcomes as outcomes
-from ._heads import Response
+from ._foreign import Suppress
+from ._heads import BadResponse, Response
 from ._http import Begun, Link, Request
 from ._jobs import Interrupt
 from ._machines import Machine
@@ -105,6 +106,7 @@ class Exchange:
         self._nodes, self._attempt, self._interrupt = nodes, attempt, interrupt
         self._headers = headers_for(token, attempt)
         self.response: Optional[Response] = None  # to the last batch or opening
+        self.has_ended = False  # the whole answer to its batch has arrived
         self.sent_at = time.monotonic()  # no later than its last request
 
     async def open_session(self, replaces: Optional[Session]) -> Union[Session, Problem]:
@@ -142,12 +144,12 @@ class Exchange:
             if history := calls[0].history:
                 self._headers["Raft-Machine-History"] = history
             response = self.response = await link.send(self._request("POST", "/batch", body))
-            content_type = response.getheader("content-type") or ""
-            if response.status != 200 or not content_type.startswith("application/x-ndjson"):
+            if not response.has_lines:
                 return outcomes.of_batch(await problem_of(link, self._url), len(calls))
             lines = Lines()
             while part := await link.read():
                 answers = decode(b"[%s]" % b",".join(filter(None, lines.add(part))))
+                self.has_ended = link.has_ended()
                 deliver([(line["call"], answer_in(line)) for line in answers])
         return None
 
@@ -297,10 +299,9 @@ def watch_path(kind: str, name: str) -> str:
 
 async def problem_of(link: Link, url: str) -> Problem:
     """Reads a response that is not the expected one."""
-    try:
+    body = None
+    with Suppress(ValueError, BadResponse):
         body = decode(await link.read_all(MAX_ERROR_BYTES))
-    except ValueError:
-        body = None
     return outcomes.of_response(link.response, body, url)
 
 

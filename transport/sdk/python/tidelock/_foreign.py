@@ -1,0 +1,41 @@
+"""Tells the exceptions of the program from those of the operation that they interrupt.
+
+A signal handler can raise any type, such as TimeoutError, at any point of the main thread. The
+client must pass such an exception on, and must not retry as it does after a socket's error.
+"""
+
+import socket
+import ssl
+from typing import Optional, Type
+
+
+def is_of_handler(error: BaseException) -> bool:
+    """Reports whether a signal handler has raised an error. Its argument is its caller's frame."""
+    trace = error.__traceback__
+    while trace and trace.tb_next:
+        caller, trace = trace.tb_frame, trace.tb_next
+        for value in list(trace.tb_frame.f_locals.values()):
+            arguments = value if type(value) is tuple else (value,)  # a tuple for *args
+            if any(argument is caller for argument in arguments):
+                return True
+    return False
+
+
+def is_foreign(error: BaseException) -> bool:
+    """Is is_of_handler around the client's own code, in which each OSError has a number."""
+    if isinstance(error, OSError) and not isinstance(error, (ssl.SSLError, socket.gaierror)):
+        return error.errno is None or is_of_handler(error)
+    return is_of_handler(error)
+
+
+class Suppress:
+    """Is contextlib.suppress, except for foreign exceptions."""
+
+    def __init__(self, *kinds: Type[BaseException]) -> None:
+        self._kinds = kinds
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> bool:
+        return isinstance(error, self._kinds) and not is_foreign(error)
