@@ -30,6 +30,7 @@ POLLS_PER_SECOND = 500  # of all waiting commands that have no request of their 
 MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.05, 2
 MAX_LOCATIONS = 3  # tries for the position of watches, after which a command goes ahead
 MAX_EXPIRIES = 5  # answers with unapplied_ms after which a command is sent again
+OLD_TOKEN_SECONDS = 0.25  # in a queue, after which a token may have expired there
 SLOW_TOKEN_SHARE = 0.1  # of the time that a command has left; see Calls._token_for
 
 
@@ -252,8 +253,9 @@ class Calls:
             if problem.is_late or problem.is_mistake and self._nodes.are_all_mistaken(began):
                 break
             pause = problem.pause(failures)
+            may_renew |= problem.is_token_old
             if problem.status == 401 and may_renew and self._may_have_new_token(call):
-                may_renew, pause = False, 0
+                may_renew, pause = problem.is_token_old, 0
             elif (problem.lacks_route or problem.is_rerouted or _shrink(call, problem)
                   or problem.is_mistake and mistakes < len(self._nodes.all)):
                 pause = 0
@@ -288,10 +290,15 @@ class Calls:
         elif isinstance(token := await self._admit(call, token), Problem):
             return token
         answer = await self._lone.send(call, token) if self._lone.is_free() else None
+        queued = 0.0  # seconds
         if not isinstance(answer, (Result, Problem)):
             signal = self._runtime.signal()
-            answer = await self._submit(Attempt(call, token, signal.set, answer), signal)
+            attempt = Attempt(call, token, signal.set, answer)
+            began, answer = attempt.queued_at, await self._submit(attempt, signal)
+            queued = (attempt.flight.began if attempt.flight else time.monotonic()) - began
         if isinstance(answer, Problem) and 401 in (answer.status, answer.proxy_status):
+            if queued > OLD_TOKEN_SECONDS and token != whole.caller.rejected:
+                answer = dataclasses.replace(answer, is_token_old=True)
             whole.caller.rejected, whole.kept_token = token, None
             if token != offered and token == whole.caller.token:  # _admit ends the next attempt
                 return dataclasses.replace(answer, is_rerouted=True)

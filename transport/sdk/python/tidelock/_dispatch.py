@@ -226,6 +226,10 @@ class Dispatcher:
                         self._lanes.note_answer(flight)
                     extend_deadlines(unanswered, flight.answered_at)
                     self._fail(unanswered, flight, problem)
+                last = flight.attempts[-1].answer if flight.attempts else None
+                if flight.is_full and isinstance(last, Problem) and last.status == 401:
+                    # The queue has the same token, so its upload would be in vain.
+                    self._lanes.drop_queue(flight.lane, outcomes.of_preparation(last))
                 self._lanes.land(flight)
             if flight.on_landing:
                 flight.on_landing()
@@ -254,6 +258,8 @@ class Dispatcher:
                 self._nodes.leave(flight.node, lane.machine)
             self._answer(flight, exchange, [(sent[i], answer) for i, answer in answers])
 
+        if flight in self._lanes.uplink.uploads:
+            exchange.on_uploaded = lambda: self._locked(lambda: self._lanes.end_upload(flight))
         if lane.identifies:
             return await exchange.identify(board, deliver)
         if lane.locates:

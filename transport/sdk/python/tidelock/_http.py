@@ -17,7 +17,7 @@ from ._heads import BadResponse, Body, Response, split
 from ._histories import History, history_in
 from ._hosts import Host
 from ._jobs import Interrupt, is_ready, shut_down
-from ._sockets import Address, Patience, connect, receive, send, shake_hands
+from ._sockets import Address, Patience, Traffic, connect, receive, send, shake_hands
 
 T = TypeVar("T")
 
@@ -91,6 +91,7 @@ class Connections:
         self.route = route
         self.address = address  # None until the first lookup, and behind a proxy
         self.heard_at = -math.inf  # when the last response began
+        self.traffic = Traffic()
         self.node_id: Optional[str] = None  # None: a gateway, or a node of version 0.7 or earlier
         self.shared_until = -math.inf
         self.history: Optional[History] = None  # as the node has last stated it
@@ -161,9 +162,11 @@ class Link:
     _begun: Optional[Begun[Any]] = None
     _body: Optional[Body] = None  # None until the whole head of the response has arrived
     _unread = b""  # of the body
+    _line_began = math.inf  # of a line of the body that is still arriving
 
     def __init__(self, connections: Connections, patience: Patience, interrupt: Interrupt) -> None:
         self._connections, self.patience, self._interrupt = connections, patience, interrupt
+        patience.traffic = connections.traffic
         self._sock: Optional[socket.socket] = None
         self._is_sent = self._lacks_login = False
         self._is_free = False  # it has no request under way, apart from the rest of _body
@@ -227,9 +230,12 @@ class Link:
         part, self._unread = self._unread, b""
         while not part and not self._body.has_ended:
             if data := await receive(self._sock, self.patience):
+                self._connections.traffic.note(self._line_began)
                 part = self._body.add(data)
             else:
                 self._body.end()
+        is_whole = part.endswith(b"\n")
+        self._line_began = math.inf if is_whole else min(self._line_began, time.monotonic())
         return part
 
     async def read_all(self, limit: int) -> bytes:
@@ -248,7 +254,7 @@ class Link:
         route, patience = self._connections.route, self.patience
         await route.host.resolve(patience)
         if address := self._connections.address:
-            self._sock = await connect(address, patience, patience.end())
+            self._sock = await connect(address, patience)
         else:
             self._sock = await route.host.connect_to_any(patience)
         if route.url.scheme == "http":
@@ -264,8 +270,7 @@ class Link:
         self._is_free, self._body, is_written = False, None, False
         # The server may have answered, as with 413.
         with Suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
-            if data:
-                await send(self._sock, data, self.patience)
+            await send(self._sock, data, self.patience)
             is_written = True
         while True:
             response, received = split(received, request.headers.get("X-Request-Id"))
@@ -275,6 +280,7 @@ class Link:
             if not part:
                 raise BadResponse("the connection has ended without a response")
             received += part
+        self.patience.upload = None
         self.response, self._body = response, Body(response)
         self._unread, self._is_free = self._body.add(received), is_written
 

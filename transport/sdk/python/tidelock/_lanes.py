@@ -1,6 +1,7 @@
 """Decides which attempts share a request, and when it begins. That bounds a client's sockets."""
 
 import collections
+import itertools
 import sys
 import time
 from typing import Callable, Deque, Dict, Hashable, Iterable, Iterator, List, Optional
@@ -10,11 +11,11 @@ from ._jobs import Interrupt, Loop, Task
 from ._nodes import Node, Nodes
 from ._outcomes import Answer
 from ._tokens import Secret
+from ._uplink import SMALL_BYTES, Uplink
 from ._wire import Call
 
 MAX_BATCH_CALLS = 1024
 MAX_BATCH_BYTES = 512 << 10  # half of what nginx takes by default
-CALL_BYTES = 400  # of a line, beside its name and arguments
 EAGER_FLIGHTS = 2  # further calls wait for one of these, and so form a batch
 CROWD = 3  # after a batch of so many calls, one flight is enough
 SLOW_SECONDS = 0.01  # after which no call waits for a flight
@@ -38,6 +39,7 @@ class Attempt:
         self.is_sent = begun is not None
         # The start of its time behind other calls for which the deadline has not been extended.
         self.queued_at = time.monotonic()
+        self.size = call.size()
 
 
 def extend_deadlines(attempts: Iterable[Attempt], answered_at: float) -> None:
@@ -69,15 +71,19 @@ class Lane:
         self.has_timer = False
         self.answered_at = 0.0  # of the last answer to a call that its queue has waited for
 
-    def take(self) -> List[Attempt]:
+    def is_large(self) -> bool:
+        """Reports whether the queue needs room in the Uplink."""
+        sizes = itertools.accumulate(attempt.size for attempt in self.queue)
+        return not self.waits and any(size > SMALL_BYTES for size in sizes)
+
+    def take(self, max_bytes: int) -> List[Attempt]:
         taken: List[Attempt] = []
         size = 0
         most: float = 1 if self.is_single else MAX_BATCH_CALLS
         while self.queue:
-            call = self.queue[0].call
-            size += len(call.name) + len(call.args) + CALL_BYTES
-            most = min(most, call.max_batch)
-            if len(taken) >= most or taken and size > MAX_BATCH_BYTES:
+            size += self.queue[0].size
+            most = min(most, self.queue[0].call.max_batch)
+            if len(taken) >= most or (taken and size > max_bytes):
                 break
             taken.append(self.queue.popleft())
         extend_deadlines(taken, self.answered_at)
@@ -111,6 +117,8 @@ class Lanes:
         self._blocked: Dict[Lane, None] = {}  # they wait for one of MAX_FLIGHTS, in this order
         self._starved: Dict[Lane, None] = {}  # likewise, for one of SPARE_FLIGHTS
         self._behind: Dict[str, Dict[Lane, None]] = {}  # likewise, for a flight of their account
+        self._paced: Dict[Lane, None] = {}  # likewise, for room in the Uplink
+        self.uplink = Uplink()
         self._prompt = self._held = 0  # flights
         self._counts: Dict[str, int] = {}  # the prompt flights of each account that has some
         self._is_crowded = False  # the callers of the last batch are about to call again
@@ -131,9 +139,13 @@ class Lanes:
         is_alone = lane.is_single or not (lane.flights or self._is_crowded and not lane.waits)
         if may_block and (is_alone and not lane.queue or sys.is_finalizing()):
             is_held = self._may_hold(lane)
-            if is_held or self._has_room(lane) and len(lane.flights) < MAX_LANE_FLIGHTS:
+            is_large = attempt.size > SMALL_BYTES
+            has_room = self._has_room(lane) and len(lane.flights) < MAX_LANE_FLIGHTS
+            if is_held or (has_room and not (is_large and self.uplink.is_full())):
                 flight = attempt.flight = self._add_flight(lane, is_held)
                 flight.attempts, flight.has_boarded = [attempt], True
+                if is_large:
+                    self.uplink.begin(flight, attempt.size)
                 return flight
         self._loop.start()
         lane.queue.append(attempt)
@@ -149,6 +161,8 @@ class Lanes:
         self.extend_deadlines()
         self._blocked, self._starved, self._behind, self._counts = {}, {}, {}, {}
         self._prompt = self._held = 0
+        self._paced.clear()
+        self.uplink.uploads.clear()
         for lane in self._lanes.values():
             lane.has_timer = False
             lane.flights = [f for f in lane.flights
@@ -163,19 +177,39 @@ class Lanes:
         if flight not in flight.lane.flights:
             return  # repair has replaced it
         lane = flight.lane
-        flight.attempts = lane.take()
+        self.uplink.uploads.pop(flight, None)
+        flight.attempts = lane.take(max(SMALL_BYTES, min(self.uplink.room(), MAX_BATCH_BYTES)))
         flight.node = self._nodes.for_call(lane.machine, lane.is_local, lane.locates)
         flight.has_boarded = flight.is_launched = True
         flight.is_full = bool(flight.lane.queue)
         for attempt in flight.attempts:
             attempt.flight = flight
-        self._pump(flight.lane)
+        size = sum(attempt.size for attempt in flight.attempts)
+        if size > SMALL_BYTES or (flight.is_full and not lane.is_single):
+            self.uplink.begin(flight, size)
+        self._unpace()
+        self._pump(lane)
+
+    def end_upload(self, flight: Flight) -> None:
+        """Records that a flight no longer uses the Uplink."""
+        if flight in self.uplink.uploads:
+            self.uplink.end(flight)
+            self._unpace()
+
+    def drop_queue(self, lane: Lane, answer: Answer) -> None:
+        """Ends the queued attempts of a lane without sending them."""
+        extend_deadlines(lane.queue, lane.answered_at)
+        for attempt in lane.queue:
+            attempt.answer = attempt.answer or answer
+            attempt.wake()
+        lane.queue.clear()
 
     def land(self, flight: Flight) -> None:
         lane = flight.lane
         if flight not in lane.flights:
             return  # it was merged
         self._remove(flight)
+        self.end_upload(flight)
         if not lane.waits:
             self._is_crowded = len(flight.attempts) >= CROWD
         flight.attempts = []  # a cycle
@@ -262,13 +296,20 @@ class Lanes:
                 return
             self._resume(first)
 
+    def _unpace(self) -> None:
+        while self._paced and not self.uplink.is_full():
+            lane = next(iter(self._paced))
+            self._update_answered_at(lane)
+            del self._paced[lane]
+            self._pump(lane)
+
     def _update_answered_at(self, lane: Lane) -> None:
         """Gives a lane without room the last answer to the flights that it waits for.
 
         These are the flights of its account, or all flights if the account has none. So the answers
         of one machine do not keep the calls of a silent machine waiting.
         """
-        if lane in self._starved:
+        if lane in self._starved or lane in self._paced:
             lane.answered_at = max(lane.answered_at, self._answered_at)
         elif lane in self._behind.get(lane.account, ()):
             lane.answered_at = max(lane.answered_at, self._account_answered_at.get(lane.account, 0))
@@ -327,11 +368,15 @@ class Lanes:
             self._begin(lane, True)
         elif not self._has_room(lane):
             self._block(lane)
+        elif self.uplink.is_full() and lane.is_large():
+            self._paced[lane] = None
         elif len(lane.flights) < MAX_LANE_FLIGHTS:
             self._begin(lane, False)
 
     def _begin(self, lane: Lane, is_held: bool) -> None:
         flight = self._add_flight(lane, is_held)
+        if lane.is_large():
+            self.uplink.begin(flight, MAX_BATCH_BYTES)  # until board knows the size
         self._launch(flight)
         flight.is_launched = True
 
@@ -365,5 +410,6 @@ class Lanes:
             for attempt in attempts:
                 attempt.flight, attempt.queued_at = None, time.monotonic()
             self._remove(flight)
+            self.uplink.uploads.pop(flight, None)
             flight.interrupt.set()
         return 0

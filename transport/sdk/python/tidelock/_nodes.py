@@ -425,7 +425,8 @@ class Nodes:
                     return
                 for interrupt in quiet.probes.copy().values():
                     interrupt.set()
-                if quiet.connections.heard_at <= since and self._mark_down(quiet, node):
+                lives = quiet.connections.heard_at > since or quiet.connections.traffic.is_moving()
+                if not lives and self._mark_down(quiet, node):
                     for interrupt in quiet.connections.active.copy():
                         interrupt.set()
         except NoAnswer as error:

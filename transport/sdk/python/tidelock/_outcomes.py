@@ -75,6 +75,7 @@ class Problem:
     other_addresses: int = 0  # if this one has taken no connection, or is of another cluster
     is_late: bool = False  # the deadline of the call has ended the attempt
     is_token_late: bool = False  # the token function has timed out, and may be another user's
+    is_token_old: bool = False  # a node has rejected a token that has aged in the client's queue
     unapplied: float = 0  # the seconds of rule 7
     calls: int = 1  # in the request that has failed
     jitter: float = dataclasses.field(default_factory=lambda: random.uniform(0.5, 1))

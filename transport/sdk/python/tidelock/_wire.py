@@ -12,7 +12,7 @@ from . import _outcomes as outcomes
 from ._foreign import Suppress
 from ._heads import BadResponse, Response
 from ._http import Begun, Link, Request
-from ._jobs import Interrupt
+from ._jobs import Interrupt, Task
 from ._machines import Machine
 from ._nodes import Node, Nodes, checked_name, segment
 from ._outcomes import Answer, Fate, Problem, Result
@@ -26,6 +26,7 @@ Deliver = Callable[[List[Tuple[int, Answer]]], None]  # takes answers with their
 
 MAX_LINE_BYTES = 256 << 20  # the JSON of the largest result
 MAX_ERROR_BYTES = 1 << 20
+LINE_BYTES = 128  # the most of a line, beside its name, arguments and key
 MAX_NAMES = 1024  # of functions and sessions whose JSON is remembered
 
 _MANAGED = {"PUT": "created", "GET": "id", "DELETE": "dropped"}  # the member with the result
@@ -65,6 +66,10 @@ class Call(Fate):
         self.history = machine.history_of(options["at_least"]) if "at_least" in options else None
         self._head = _opening(kind, checked_name(name))
         self.caller = Caller()
+
+    def size(self) -> int:
+        """Returns at least the bytes of its line. JSON may escape each character of a key."""
+        return len(self._head) + len(self.args) + 2 * len(self.key or "") + LINE_BYTES
 
     def wait(self) -> float:
         """Returns the seconds that are left of its wait."""
@@ -106,6 +111,7 @@ class Exchange:
         self._nodes, self._attempt, self._interrupt = nodes, attempt, interrupt
         self._headers = headers_for(token, attempt)
         self.response: Optional[Response] = None  # to the last batch or opening
+        self.on_uploaded: Optional[Task] = None  # see Patience
         self.has_ended = False  # the whole answer to its batch has arrived
         self.sent_at = time.monotonic()  # no later than its last request
 
@@ -139,6 +145,7 @@ class Exchange:
             calls, body = board()
             if not calls:
                 return None
+            link.patience.on_uploaded = self.on_uploaded
             if may_hold:
                 _hold(link, max(call.wait() for call in calls))
             if history := calls[0].history:
@@ -161,6 +168,7 @@ class Exchange:
                 if call.kind == "await":
                     deliver([(0, Result(True, 0))])  # the command itself waits at such a node
                     continue
+                link.patience.on_uploaded = self.on_uploaded
                 if call.wait_until is not None:
                     _hold(link, call.wait())
                 if (await link.send(self._single_request(call))).status != 200:

@@ -1,0 +1,39 @@
+"""Paces large requests, so that few of them are on the way to the nodes at a time.
+
+On a slow link, parallel uploads would all end late: after the deadlines of their calls, and after
+their tokens have expired. So only about a second's worth of bytes may be on the way.
+"""
+
+import time
+from typing import Dict, Hashable, Tuple
+
+SMALL_BYTES = 64 << 10  # a request up to this size never waits
+FIRST_WINDOW_BYTES = 256 << 10
+MAX_WINDOW_BYTES = 64 << 20
+UPLOAD_SECONDS = 1  # a faster upload widens the window, and a slower one narrows it
+
+
+class Uplink:
+    """The uploads that the nodes have yet to acknowledge. The lock of the Dispatcher guards it."""
+
+    def __init__(self) -> None:
+        self._window = FIRST_WINDOW_BYTES
+        self.uploads: Dict[Hashable, Tuple[int, float]] = {}  # the size and start of each
+
+    def room(self) -> int:
+        """Returns the bytes that a further upload may have, unless a single call has more."""
+        return self._window - sum(size for size, _ in self.uploads.values())
+
+    def is_full(self) -> bool:
+        return self.room() < SMALL_BYTES
+
+    def begin(self, upload: Hashable, size: int) -> None:
+        self.uploads[upload] = size, time.monotonic()
+
+    def end(self, upload: Hashable) -> None:
+        size, began = self.uploads.pop(upload)
+        seconds = time.monotonic() - began
+        if seconds < UPLOAD_SECONDS:
+            self._window = min(self._window + size, MAX_WINDOW_BYTES)
+        else:
+            self._window = max(int(size * UPLOAD_SECONDS / seconds), SMALL_BYTES)
