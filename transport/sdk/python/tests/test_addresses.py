@@ -306,7 +306,7 @@ class Lookups(Names):
 
     def test_are_not_made_for_each_call_or_connection(self) -> None:
         self.patch("tidelock._hosts.FRESH_SECONDS", PATIENCE)
-        self.patch("tidelock._http.MAX_IDLE", 0)
+        self.patch("tidelock._http.MAX_CONNECTIONS", 0)
         self.ports = [self.good]
         client = self.connect(URL)
         self.assertEqual([client.call("add", [self.name]) for _ in range(3)], [1, 2, 3])
@@ -314,7 +314,7 @@ class Lookups(Names):
 
     def test_that_fail_or_hang_leave_the_last_answer(self) -> None:
         self.patch("tidelock._hosts.FRESH_SECONDS", 0)
-        self.patch("tidelock._http.MAX_IDLE", 0)
+        self.patch("tidelock._http.MAX_CONNECTIONS", 0)
         self.ports = [self.good]
         client = self.connect(URL, timeout=0)
         client.call("add", [self.name])

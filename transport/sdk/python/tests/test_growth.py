@@ -16,12 +16,12 @@ from typing import Any, Awaitable, Callable, List, NamedTuple, Set
 
 import tidelock
 from support import PATIENCE, Case, eventually, open_url
-from tidelock import _http, _lanes
+from tidelock import _lanes
 
 MANY = 1000
 BASE_KIB = 1024
 USER_KIB = 2  # for a session and a parsed token
-MAX_SOCKETS = _lanes.MAX_FLIGHTS + _lanes.MAX_HELD + _http.MAX_IDLE + 2  # the last wake the thread
+MAX_SOCKETS = _lanes.MAX_FLIGHTS + _lanes.MAX_HELD + 2  # the last wake the thread
 
 user: "contextvars.ContextVar[str]" = contextvars.ContextVar("user")
 
@@ -78,7 +78,7 @@ async def measure(work: Work, name: str, count: int, users: int) -> Use:
             most_sockets = max(most_sockets, len(sockets() - before))
         await tasks
         del tasks
-        eventually(lambda: len(sockets() - before) <= _http.MAX_IDLE + 2)
+        eventually(lambda: len(sockets() - before) <= MAX_SOCKETS)
         kept = await settled_kib(most_kib(users))
         tracemalloc.stop()
     return Use(most_threads, most_sockets, kept)

@@ -22,7 +22,7 @@ from ._sockets import Address, Patience, Traffic, connect, receive, send, shake_
 T = TypeVar("T")
 
 MAX_REFUSAL_BYTES = 64 << 10
-MAX_IDLE = 16  # connections to one node
+MAX_CONNECTIONS = 96  # for the calls in flight, see _lanes.py; each is kept for the next request
 IDLE_SECONDS = 50  # less than the minute after which many proxies drop a connection
 SHARED_SECONDS = 60  # for which an address counts as a balancer after another node has answered
 
@@ -128,14 +128,18 @@ class Connections:
         self.node_id, self._noted = node_id, response
 
     def close(self) -> None:
+        self._is_closed = True
+        self.close_idle()
+
+    def close_idle(self) -> None:
         with self._lock:
-            idle, self._idle, self._is_closed = self._idle, [], True
+            idle, self._idle = self._idle, []
         for sock, _ in idle:
             sock.close()
 
     def keep(self, sock: socket.socket) -> bool:
         with self._lock:
-            if self._is_closed or len(self._idle) >= MAX_IDLE:
+            if self._is_closed or len(self._idle) >= MAX_CONNECTIONS:
                 return False
             self._idle.append((sock, time.time()))  # this clock runs while the host sleeps
             return True
@@ -205,6 +209,11 @@ class Link:
         self.patience.alarm = None
         connections.note(self.response)
         return self.response
+
+    def abandon_node(self) -> None:
+        """Makes the next requests connect anew, so that a balancer can choose another node."""
+        self._is_free = False
+        self._connections.close_idle()
 
     def has_ended(self) -> bool:
         """Reports whether the whole response has arrived."""

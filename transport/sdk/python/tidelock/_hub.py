@@ -391,6 +391,8 @@ class Hub:
                             return self._split(c, c.node.mark_unnamed)
                         if c.token is None and _refuses(message, "token"):
                             return self._split(c, c.node.mark_unmixed)
+                        if "error" in message and outcomes.of_line(message).is_unavailable():
+                            link.abandon_node()
                         self._deliver(c, message, len(fields[b"data"]))
         except NoAnswer as error:
             problem = outcomes.lost(error)

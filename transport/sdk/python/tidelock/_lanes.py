@@ -6,7 +6,7 @@ import sys
 import time
 from typing import Callable, Deque, Dict, Hashable, Iterable, Iterator, List, Optional
 
-from ._http import Begun
+from ._http import MAX_CONNECTIONS, Begun
 from ._jobs import Interrupt, Loop, Task
 from ._nodes import Node, Nodes
 from ._outcomes import Answer
@@ -19,11 +19,11 @@ MAX_BATCH_BYTES = 512 << 10  # half of what nginx takes by default
 EAGER_FLIGHTS = 2  # further calls wait for one of these, and so form a batch
 CROWD = 3  # after a batch of so many calls, one flight is enough
 SLOW_SECONDS = 0.01  # after which no call waits for a flight
-MAX_FLIGHTS = 32  # that a node answers promptly; further lanes take turns
+MAX_FLIGHTS = MAX_CONNECTIONS // 3  # that a node answers promptly; further lanes take turns
 MAX_LANE_FLIGHTS = 16  # so that the slow calls of one lane leave room for others
 MAX_MACHINE_FLIGHTS = 16  # likewise, for a machine other than the client's own
-SPARE_FLIGHTS = 32  # beyond MAX_FLIGHTS, for machines that have no flight
-MAX_HELD = 32  # flights that a node holds for waiting commands; the users of further ones poll
+SPARE_FLIGHTS = MAX_CONNECTIONS // 3  # beyond MAX_FLIGHTS, for machines that have no flight
+MAX_HELD = MAX_CONNECTIONS // 3  # flights held for waiting commands; the users of further ones poll
 MAX_LANE_HELD = 4  # further waiting commands of a user join one of these, which is sent anew
 MERGE_SECONDS = 0.1  # between two such changes of a lane
 

@@ -84,6 +84,10 @@ class Problem:
         """Reports whether the same request may succeed later, or at another node."""
         return self.status in _TRANSIENT_STATUSES or (self.status, self.code) == (500, "error")
 
+    def is_unavailable(self) -> bool:
+        """Reports whether the node cannot reach a leader, which another node may."""
+        return (self.status, self.code) == (503, "unavailable")
+
     def is_oversize(self) -> bool:
         """Reports whether a whole request was too large, as for a proxy. That proves nothing."""
         return self.status == 413 and self.outcome is Outcome.UNKNOWN

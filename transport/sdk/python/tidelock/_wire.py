@@ -155,9 +155,12 @@ class Exchange:
                 return outcomes.of_batch(await problem_of(link, self._url), len(calls))
             lines = Lines()
             while part := await link.read():
-                answers = decode(b"[%s]" % b",".join(filter(None, lines.add(part))))
+                parsed = decode(b"[%s]" % b",".join(filter(None, lines.add(part))))
+                answers = [(line["call"], answer_in(line)) for line in parsed]
+                if any(isinstance(a, Problem) and a.is_unavailable() for _, a in answers):
+                    link.abandon_node()
                 self.has_ended = link.has_ended()
-                deliver([(line["call"], answer_in(line)) for line in answers])
+                deliver(answers)
         return None
 
     async def single(self, board: Board, deliver: Deliver) -> Optional[Problem]:
@@ -310,7 +313,10 @@ async def problem_of(link: Link, url: str) -> Problem:
     body = None
     with Suppress(ValueError, BadResponse):
         body = decode(await link.read_all(MAX_ERROR_BYTES))
-    return outcomes.of_response(link.response, body, url)
+    problem = outcomes.of_response(link.response, body, url)
+    if problem.is_unavailable():
+        link.abandon_node()
+    return problem
 
 
 def answer_in(line: Dict[str, Any]) -> Answer:
