@@ -245,6 +245,7 @@ class Calls:
                 self._dispatcher.settle(call)
                 return answer
             assert isinstance(answer, Problem)
+            call.may_share = False
             is_undone = call.is_undone_by(answer)
             problem = answer if is_undone else call.note(answer)
             if not call.may_be_applied:

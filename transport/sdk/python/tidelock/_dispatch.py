@@ -21,7 +21,7 @@ from ._nodes import Node, Nodes
 from ._outcomes import Answer, Problem, Result
 from ._sessions import OWN_KEY, Session
 from ._tokens import Secret
-from ._wire import Call, Exchange, batch_body
+from ._wire import Call, Exchange, batch_body, shared_body
 
 MAX_SESSIONS = 4096  # see _owner
 CLOSE_SECONDS = 1  # for closing all sessions
@@ -209,6 +209,8 @@ class Dispatcher:
             if not flight.has_boarded:
                 with self._lock:
                     self._lanes.board(flight)
+                    if flight.lane.is_shared:
+                        self._share(flight)
             if flight.attempts:
                 exchange = self._exchange_for(flight)
                 problem = await self._send(flight, exchange)
@@ -234,11 +236,33 @@ class Dispatcher:
             if flight.on_landing:
                 flight.on_landing()
 
+    def _share(self, flight: Flight) -> None:
+        """Orders the attempts of a flight by token, and numbers its commands.
+
+        A user who needs a new session leaves the flight, so that no other waits for the opening.
+        """
+        batches: Dict[Secret, List[Attempt]] = {}
+        for attempt in flight.attempts:
+            batches.setdefault(attempt.token, []).append(attempt)
+        if len(batches) < 2:
+            return
+        lane, node, may_share = flight.lane, flight.node, flight.node.may_share()
+        flight.attempts = []
+        for token, batch in batches.items():
+            calls = [attempt.call for attempt in batch]
+            if may_share and (not lane.needs_session
+                              or self._give_tickets(calls, token, node, lane.machine)):
+                flight.is_shared = bool(flight.attempts)
+                flight.attempts += batch
+            else:
+                self._lanes.separate(batch)
+
     def _exchange_for(self, flight: Flight) -> Exchange:
         deadline = max([attempt.call.deadline for attempt in flight.attempts])
         seconds = self._nodes.time_for(flight.node, deadline - time.monotonic())
-        return Exchange(self._nodes, flight.node, flight.lane.machine.path,
-                        flight.attempts[0].token, seconds, deadline, flight.interrupt)
+        token = Secret() if flight.is_shared else flight.attempts[0].token
+        return Exchange(self._nodes, flight.node, flight.lane.machine.path, token, seconds,
+                        deadline, flight.interrupt)
 
     async def _send(self, flight: Flight, exchange: Exchange) -> Optional[Problem]:
         """Returns the problem of the attempts that it has not answered."""
@@ -251,6 +275,8 @@ class Dispatcher:
         def board_batch() -> Tuple[Sequence[Call], bytes]:
             with self._lock:  # a caller that leaves takes its ticket along
                 calls = _mark_sent(flight, sent)
+                if flight.is_shared:
+                    return calls, shared_body(calls, [attempt.token for attempt in sent])
                 return calls, batch_body(calls, flight.is_held)
 
         def deliver(answers: List[Tuple[int, Answer]]) -> None:
@@ -268,11 +294,12 @@ class Dispatcher:
             if lane.manages:
                 return await exchange.manage(board, deliver)
             return await exchange.single(board, deliver)
-        if lane.needs_session:
+        if lane.needs_session and not flight.is_shared:
             problem = await self._number(flight, exchange)
             if problem:
                 return outcomes.of_preparation(problem)
-        return await exchange.batch(board_batch, deliver, flight.is_held, sent[0].begun)
+        return await exchange.batch(board_batch, deliver, flight.is_held, sent[0].begun,
+                                    flight.is_shared)
 
     async def _number(self, flight: Flight, exchange: Exchange) -> Optional[Problem]:
         """Gives each command a ticket, in a session that it opens if necessary."""
@@ -280,8 +307,8 @@ class Dispatcher:
         owner = token, node, machine.path  # another token must not get the refusal of this one
         while not flight.interrupt.is_set and time.monotonic() < exchange.deadline:
             with self._lock:
-                calls = [attempt.call for attempt in flight.attempts if attempt.answer is None]
-                if self._give_tickets(calls, token, node, machine):
+                calls = [a.call for a in flight.attempts if a.answer is None and not a.call.ticket]
+                if not calls or self._give_tickets(calls, token, node, machine):
                     return None
                 opening, own = self._openings.get(owner), _Opening(flight)
                 if opening is None:
@@ -370,8 +397,11 @@ class Dispatcher:
             for attempt, answer in answers:
                 if isinstance(answer, Problem):
                     self._learn(attempt.call, answer, *origin)
-                elif newest is None or answer.index > newest[1].index:
+                    continue
+                if newest is None or answer.index > newest[1].index:
                     newest = attempt.call, answer
+                if flight.is_shared and attempt.call.ticket:  # each has its own session
+                    attempt.call.ticket.session.touch(attempt.token)
             if newest:
                 self._learn(newest[0], newest[1], *origin)
             for attempt, answer in answers:

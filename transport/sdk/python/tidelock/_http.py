@@ -92,6 +92,7 @@ class Connections:
         self.address = address  # None until the first lookup, and behind a proxy
         self.heard_at = -math.inf  # when the last response began
         self.traffic = Traffic()
+        self.takes_batches = False  # it has announced the route for the batches of many users
         self.node_id: Optional[str] = None  # None: a gateway, or a node of version 0.7 or earlier
         self.shared_until = -math.inf
         self.history: Optional[History] = None  # as the node has last stated it
@@ -123,6 +124,7 @@ class Connections:
         if not stated and response.status >= 500:
             return  # a proxy may have answered for a node that is down
         self.history = stated
+        self.takes_batches |= response.getheader("raft-batches") == "1"
         if node_id and self.node_id not in (None, node_id):
             self.shared_until = self.heard_at + SHARED_SECONDS
         self.node_id, self._noted = node_id, response

@@ -12,10 +12,16 @@ from ._nodes import Node, Nodes
 from ._outcomes import Answer
 from ._tokens import Secret
 from ._uplink import SMALL_BYTES, Uplink
-from ._wire import Call
+from ._wire import LINE_BYTES, Call
 
 MAX_BATCH_CALLS = 1024
 MAX_BATCH_BYTES = 512 << 10  # half of what nginx takes by default
+MAX_SHARED_BYTES = 64 << 10  # of a request with the calls of several tokens
+MAX_SHARING_BYTES = 16 << 10  # of a call in such a request, with its token
+# Of one token in a shared lane. Further calls use the token's own lane, so that neither the bulk
+# load nor the slow calls of one user hold up the others.
+MAX_SHARING_CALLS = 8
+MIXED_SECONDS = 1  # for which calls use shared lanes after the token has changed
 EAGER_FLIGHTS = 2  # further calls wait for one of these, and so form a batch
 CROWD = 3  # after a batch of so many calls, one flight is enough
 SLOW_SECONDS = 0.01  # after which no call waits for a flight
@@ -42,6 +48,11 @@ class Attempt:
         self.size = call.size()
 
 
+def _sharing_size(attempt: Attempt) -> int:
+    """Returns the size of a call with the line that begins its batch."""
+    return attempt.size + attempt.token.size + LINE_BYTES
+
+
 def extend_deadlines(attempts: Iterable[Attempt], answered_at: float) -> None:
     """Extends the deadlines of attempts by their time behind other calls, up to the last answer.
 
@@ -54,9 +65,11 @@ def extend_deadlines(attempts: Iterable[Attempt], answered_at: float) -> None:
 
 
 class Lane:
-    """The attempts that can share a request."""
+    """The attempts that can share a request: those of one token, or in a shared lane of any."""
 
-    def __init__(self, name: Hashable, call: Call, is_single: bool) -> None:
+    def __init__(self, name: Hashable, call: Call, is_single: bool, is_shared: bool) -> None:
+        self.is_shared = is_shared
+        self.shares: Dict[Secret, int] = {}  # of a shared lane: the calls of each token in it
         self.name, self.is_single = name, is_single  # single: for a node without batches
         self.machine, self.manages = call.machine, call.kind == "manage"
         self.is_local = call.is_local
@@ -74,20 +87,26 @@ class Lane:
     def is_large(self) -> bool:
         """Reports whether the queue needs room in the Uplink."""
         sizes = itertools.accumulate(attempt.size for attempt in self.queue)
-        return not self.waits and any(size > SMALL_BYTES for size in sizes)
+        return not (self.waits or self.is_shared) and any(size > SMALL_BYTES for size in sizes)
+
+    def release(self, tokens: Iterable[Secret]) -> None:
+        """Records that a call of each token has left a shared lane."""
+        for token in tokens:
+            if (left := self.shares.pop(token, 1) - 1) > 0:
+                self.shares[token] = left
 
     def take(self, max_bytes: int) -> List[Attempt]:
         taken: List[Attempt] = []
         size = 0
         most: float = 1 if self.is_single else MAX_BATCH_CALLS
         while self.queue:
-            size += self.queue[0].size
+            size += _sharing_size(self.queue[0]) if self.is_shared else self.queue[0].size
             most = min(most, self.queue[0].call.max_batch)
             if len(taken) >= most or (taken and size > max_bytes):
                 break
             taken.append(self.queue.popleft())
         extend_deadlines(taken, self.answered_at)
-        return [attempt for attempt in taken if attempt.answer is None]
+        return taken
 
 
 class Flight:
@@ -97,6 +116,8 @@ class Flight:
         self.lane, self.node, self.is_held = lane, node, is_held
         self.began, self.interrupt = time.monotonic(), Interrupt()
         self.attempts: List[Attempt] = []
+        self.sharers: List[Secret] = []  # its part of lane.shares
+        self.is_shared = False  # its attempts have several tokens
         self.on_landing: Optional[Task] = None
         self.has_boarded = self.is_full = False
         self.is_launched = False  # on the background thread; else it is the caller's to run
@@ -121,6 +142,8 @@ class Lanes:
         self.uplink = Uplink()
         self._prompt = self._held = 0  # flights
         self._counts: Dict[str, int] = {}  # the prompt flights of each account that has some
+        self._last_token: Optional[Secret] = None
+        self._mixed_until = 0.0
         self._is_crowded = False  # the callers of the last batch are about to call again
         self._answered_at = 0.0  # of the last answer to a prompt flight
         self._account_answered_at: Dict[str, float] = {}  # likewise, for each account in _counts
@@ -149,6 +172,8 @@ class Lanes:
                 return flight
         self._loop.start()
         lane.queue.append(attempt)
+        if lane.is_shared:
+            lane.shares[attempt.token] = lane.shares.get(attempt.token, 0) + 1
         if len(lane.queue) == 1 or lane.is_single:  # else a flight or a timer is on its way
             self._pump(lane)
         return None
@@ -178,10 +203,15 @@ class Lanes:
             return  # repair has replaced it
         lane = flight.lane
         self.uplink.uploads.pop(flight, None)
-        flight.attempts = lane.take(max(SMALL_BYTES, min(self.uplink.room(), MAX_BATCH_BYTES)))
+        if lane.is_shared:
+            taken = lane.take(MAX_SHARED_BYTES)
+            flight.sharers = [attempt.token for attempt in taken]
+        else:
+            taken = lane.take(max(SMALL_BYTES, min(self.uplink.room(), MAX_BATCH_BYTES)))
+        flight.attempts = [attempt for attempt in taken if attempt.answer is None]
         flight.node = self._nodes.for_call(lane.machine, lane.is_local, lane.locates)
         flight.has_boarded = flight.is_launched = True
-        flight.is_full = bool(flight.lane.queue)
+        flight.is_full = bool(lane.queue) and not lane.is_shared
         for attempt in flight.attempts:
             attempt.flight = flight
         size = sum(attempt.size for attempt in flight.attempts)
@@ -189,6 +219,12 @@ class Lanes:
             self.uplink.begin(flight, size)
         self._unpace()
         self._pump(lane)
+
+    def separate(self, attempts: List[Attempt]) -> None:
+        """Moves attempts from a flight of a shared lane to the lanes of their tokens."""
+        for attempt in attempts:
+            attempt.flight, attempt.call.may_share = None, False
+            self.add(attempt, False)
 
     def end_upload(self, flight: Flight) -> None:
         """Records that a flight no longer uses the Uplink."""
@@ -210,6 +246,7 @@ class Lanes:
             return  # it was merged
         self._remove(flight)
         self.end_upload(flight)
+        lane.release(flight.sharers)
         if not lane.waits:
             self._is_crowded = len(flight.attempts) >= CROWD
         flight.attempts = []  # a cycle
@@ -259,11 +296,31 @@ class Lanes:
             group = call  # such a node needs a connection for each waiting command
         elif call.kind in ("await", "locate", "identify"):
             group = call.kind
-        name = (call.machine, attempt.token, group, is_single, call.is_local, call.history)
+        if not needs_batch and not is_single and self._may_share(attempt, node):
+            lane = self._lane_for(call, None, group, is_single)
+            if lane.shares.get(attempt.token, 0) < MAX_SHARING_CALLS:
+                return lane
+        return self._lane_for(call, attempt.token, group, is_single)
+
+    def _lane_for(self, call: Call, token: Optional[Secret], group: Hashable,
+                  is_single: bool) -> Lane:
+        name = (call.machine, token, group, is_single, call.is_local, call.history)
         lane = self._lanes.get(name)
         if lane is None:
-            lane = self._lanes[name] = Lane(name, call, is_single)
+            lane = self._lanes[name] = Lane(name, call, is_single, token is None)
         return lane
+
+    def _may_share(self, attempt: Attempt, node: Node) -> bool:
+        """Reports whether an attempt may use a shared lane. A client with one token uses none."""
+        call, token = attempt.call, attempt.token
+        if token != self._last_token:
+            if self._last_token is not None:
+                self._mixed_until = attempt.queued_at + MIXED_SECONDS
+            self._last_token = token
+        if attempt.queued_at >= self._mixed_until or not token or not call.may_share:
+            return False
+        is_plain = call.kind in ("command", "query") and _sharing_size(attempt) <= MAX_SHARING_BYTES
+        return is_plain and node.may_share()
 
     def _may_hold(self, lane: Lane) -> bool:
         return lane.waits and (lane.is_single or self._held < MAX_HELD)

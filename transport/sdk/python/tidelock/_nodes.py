@@ -21,6 +21,7 @@ from ._sockets import Address, Patience
 from ._tokens import Token
 from ._values import Encode
 
+UNSHARED_SECONDS = 600  # after which an address that has refused a shared request gets another
 OLD_SECONDS = 60  # after which a node without batches is asked for them again
 # A node that is quiet for this long is asked whether it lives. After half as long again, so are the
 # others. A node that has answered before gets more time, as leaving it ends all its requests.
@@ -60,7 +61,7 @@ class Node:
         self.connections = connections
         self.is_gone = False  # its name no longer has the address
         self.left_at = self.mistaken_at = self._old_until = self._unmixed_until = 0.0
-        self._unnamed_until = 0.0
+        self._unnamed_until = self._unshared_until = 0.0
         self.is_down = False  # it has failed to answer, and has not answered a probe since
         self.recheck_at = self.identify_at = 0.0  # the earliest times of the next probes
         self.is_followed = False  # calls have moved to it as a leader
@@ -77,6 +78,13 @@ class Node:
 
     def mark_old(self) -> None:
         self._old_until = time.monotonic() + OLD_SECONDS
+
+    def may_share(self) -> bool:
+        """Reports whether the calls of several tokens may share a request, as after 0.8."""
+        return self.connections.takes_batches and time.monotonic() >= self._unshared_until
+
+    def mark_unshared(self) -> None:
+        self._unshared_until = time.monotonic() + UNSHARED_SECONDS
 
     def may_mix(self) -> bool:
         """Reports whether the streams of a request may have their own tokens, as after 0.6."""

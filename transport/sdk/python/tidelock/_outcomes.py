@@ -72,6 +72,7 @@ class Problem:
     lacks_route: bool = False  # the request can be repeated at once, as version 0.5 takes it
     is_mistake: bool = False  # no repetition at the same node helps, but one at another may
     is_rerouted: bool = False  # the client has ended the request, as another node answers sooner
+    is_of_sharing: bool = False  # a shared request was refused; each token needs its own request
     other_addresses: int = 0  # if this one has taken no connection, or is of another cluster
     is_late: bool = False  # the deadline of the call has ended the attempt
     is_token_late: bool = False  # the token function has timed out, and may be another user's
@@ -95,7 +96,7 @@ class Problem:
     def blames_node(self) -> bool:
         """Reports whether the next request should go to another node."""
         is_faulty = self.is_transient() or self.is_mistake or self.outcome is Outcome.UNKNOWN
-        return is_faulty and not self.lacks_route and not self.is_oversize()
+        return is_faulty and not (self.lacks_route or self.is_oversize() or self.is_of_sharing)
 
     def is_outage(self) -> bool:
         """Reports whether other requests would fail too, whatever their user and route."""
@@ -200,6 +201,12 @@ def of_batch(problem: Problem, calls: int) -> Problem:
     is_of_node = problem.is_transient() or (problem.status, problem.code) in _OF_BATCHES
     outcome = problem.outcome if is_of_node else Outcome.UNKNOWN
     return dataclasses.replace(problem, outcome=outcome, calls=calls)
+
+
+def of_sharing(problem: Problem) -> Problem:
+    """Is that of each call in a refused shared request. Only its outcome concerns the caller."""
+    return Problem("no_answer", f"a shared request was refused: {problem.code}", problem.outcome,
+                   is_rerouted=True, is_of_sharing=True)
 
 
 def of_preparation(problem: Problem) -> Problem:

@@ -13,10 +13,12 @@ from ._runtime import Runtime
 
 Token = Union[str, Callable[[], Union[Optional[str], Awaitable[Optional[str]]]], None]
 
-MAX_PARSED_TOKENS = 1024
+MAX_PARSED_TOKENS = 4096  # as many as the sessions of a client
 
 _VALID = re.compile("[!-~]*")
 _RENEWED_CLAIMS = "iat", "exp", "nbf", "jti"
+
+_dump_claim = json.JSONEncoder(sort_keys=True).encode
 
 
 class Secret(str):
@@ -27,6 +29,7 @@ class Secret(str):
 
     user: Hashable = None  # a token that names no user is a user of its own
     is_named = False
+    size = 0  # of its JSON
     issuer: Hashable = None  # the claims by which a node chooses the configuration for a token
     # The names and values of a JSON Web Token, without nulls and _RENEWED_CLAIMS.
     claims: FrozenSet[Any] = frozenset()
@@ -116,7 +119,7 @@ def _parse(text: str) -> Optional[Secret]:
     token = text = Secret(text)
     if not _VALID.fullmatch(token):
         return None
-    token.user = Secret(token) or None
+    token.user, token.size = Secret(token) or None, len(json.dumps(token))
     if token.startswith("tl.") and token.count(".") >= 2:
         token.user, token.is_named = ("user", token[3:token.rindex(".")]), True
     elif token.endswith(".tidelock-dev"):
@@ -134,6 +137,6 @@ def _claims_of(token: Secret) -> Dict[str, str]:
         _, payload, _ = token.split(".")
         claims = json.loads(base64.urlsafe_b64decode(payload + "=="),
                             parse_float=lambda digits: {"@number": digits})
-        return {name: json.dumps(value, sort_keys=True) for name, value in claims.items()
+        return {name: _dump_claim(value) for name, value in claims.items()
                 if value is not None and name not in _RENEWED_CLAIMS}
     return {}

@@ -46,6 +46,7 @@ class Call(Fate):
     deadline = math.inf  # monotonic
     is_flexible = False  # the caller has not given the deadline, so extend moves it
     may_repeat = True
+    may_share = True  # a request with the calls of other tokens; a repetition may not
     given_key: Optional[str] = None  # as the caller has passed it
     kept_token: Optional[Secret] = None  # see Calls._token_for
     command: Optional["Call"] = None  # the one that an await or a locate is a part of
@@ -134,8 +135,9 @@ class Exchange:
             await link.read_all(MAX_ERROR_BYTES)
 
     async def batch(self, board: Callable[[], Tuple[Sequence[Call], bytes]], deliver: Deliver,
-                    may_hold: bool, begun: Optional[Begun[Node]]) -> Optional[Problem]:
-        """board also returns the body."""
+                    may_hold: bool, begun: Optional[Begun[Node]],
+                    is_shared: bool) -> Optional[Problem]:
+        """board also returns the body, which has the tokens if the request is shared."""
         with self._link() as link:
             if begun:
                 link.adopt(begun)
@@ -150,9 +152,11 @@ class Exchange:
                 _hold(link, max(call.wait() for call in calls))
             if history := calls[0].history:
                 self._headers["Raft-Machine-History"] = history
-            response = self.response = await link.send(self._request("POST", "/batch", body))
+            path = "/batches" if is_shared else "/batch"
+            response = self.response = await link.send(self._request("POST", path, body))
             if not response.has_lines:
-                return outcomes.of_batch(await problem_of(link, self._url), len(calls))
+                problem = outcomes.of_batch(await problem_of(link, self._url), len(calls))
+                return _of_shared(problem, response.status, self.node) if is_shared else problem
             lines = Lines()
             while part := await link.read():
                 parsed = decode(b"[%s]" % b",".join(filter(None, lines.add(part))))
@@ -206,8 +210,7 @@ class Exchange:
                 names = frozenset(decode(await link.read_all(MAX_ERROR_BYTES))["claims"])
             else:  # for a path that it does not know, a proxy may even redirect or send a page
                 problem = await problem_of(link, self._url)
-                may_pass = status in (401, 408, 421, 429) or status >= 500 and status != 501
-                if may_pass or problem.is_mistake:
+                if status == 401 or _may_pass(status) or problem.is_mistake:
                     return problem
             deliver([(i, Result(names, 0)) for i in range(len(calls))])
         return None
@@ -268,6 +271,21 @@ def _of_managing(problem: Problem, node: Node) -> Problem:
     return dataclasses.replace(problem, message=message, is_mistake=True)
 
 
+def _of_shared(problem: Problem, status: int, node: Node) -> Problem:
+    """Lets the calls of a shared request go alone, unless that would have failed alike."""
+    if status == 429 or problem.code == "busy":  # strangers may have used up their share
+        return outcomes.of_sharing(problem)
+    if _may_pass(status):
+        return problem
+    node.mark_unshared()
+    return outcomes.of_sharing(problem)
+
+
+def _may_pass(status: int) -> bool:
+    """Reports whether a status says nothing about the route of the request."""
+    return status in (408, 421, 429) or (status >= 500 and status != 501)
+
+
 def _hold(link: Link, seconds: float) -> None:
     """Lets a node be quiet for as long as it is asked to wait."""
     link.patience.quiet += seconds
@@ -280,6 +298,22 @@ def batch_body(calls: Sequence[Call], may_hold: bool) -> bytes:
     if calls and calls[0].ticket:
         session = calls[0].ticket.session
         lines.insert(0, b'%s,"done":%d}' % (_opening("session", session.name), session.done))
+    return b"\n".join(lines)
+
+
+def shared_body(calls: Sequence[Call], tokens: Sequence[Secret]) -> bytes:
+    """Returns the request for calls with their tokens. A line with a token begins each batch."""
+    lines = []
+    last: object = None
+    for call, token in zip(calls, tokens):
+        session = call.ticket.session if call.ticket else None
+        if (token, session) != last:
+            last = token, session
+            head = b'{"token":' + dump(token)
+            if session:
+                head += b',"session":%s,"done":%d' % (dump(session.name), session.done)
+            lines.append(head + b"}")
+        lines.append(call.line(False))
     return b"\n".join(lines)
 
 
