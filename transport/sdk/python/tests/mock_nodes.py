@@ -6,10 +6,13 @@ import http.server
 import json
 import socket
 import threading
+import time
 import urllib.parse
-from typing import Any, Counter, Dict, List, Optional, Set, Tuple
+from typing import Any, Callable, Counter, Dict, List, Optional, Set, Tuple
 
 from support import PATIENCE
+
+PART_BYTES = 32 << 10
 
 
 class Cluster:
@@ -25,6 +28,10 @@ class Cluster:
         self.stuck: Set[str] = set()  # their calls wait for released
         self.delay = 0.0  # the seconds that a batch takes
         self.most = 1 << 20  # the calls of a batch that get a value; the others time out
+        self.rate = 0  # of the link that all uploads share, in bytes a second; 0: it is fast
+        self.link = threading.Lock()
+        self.uploaded = 0  # bytes
+        self.accepts: Callable[[str], bool] = lambda authorization: True  # after the upload
         self.leaderless: Set[str] = set()  # their streams end
         self.runs: Counter[str] = collections.Counter()  # of the streams of each machine
         self.open = self.most_open = self.waiting = self.sessions = self.replaced = 0
@@ -44,6 +51,10 @@ class Node(http.server.ThreadingHTTPServer):
     def __init__(self, cluster: Cluster) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
         self.cluster, self.is_dead, self.is_old = cluster, False, False  # old: of version 0.6
+        self.refusal: Optional[str] = None  # it is cut off, and says so for a "request" or a "line"
+        self.refused = 0
+        # So an upload stays in the client's kernel, as it does before a slow link.
+        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, PART_BYTES)
         self.called: Set[str] = set()
         self.watched: Set[str] = set()  # the machines whose changes of keys it was asked for
         self.streams = self.unanswered = 0
@@ -67,14 +78,37 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         with cluster.lock:
             cluster.open -= 1
 
+    def read_body(self) -> bytes:
+        cluster, size = self.server.cluster, int(self.headers.get("Content-Length", 0))
+        body = b""
+        while part := self.rfile.read(min(size - len(body), PART_BYTES)):
+            body += part
+            if cluster.rate:
+                with cluster.link:
+                    time.sleep(len(part) / cluster.rate)
+                    cluster.uploaded += len(part)
+        return body
+
+    def refuse(self, calls: int) -> None:
+        self.server.refused += 1
+        error = {"error": "unavailable", "message": "no quorum"}
+        if self.server.refusal == "request":
+            return self.answer(503, error)
+        lines = [dict(error, call=i, status=503, outcome="declined") for i in range(calls)]
+        self.answer(200, *lines, kind="application/x-ndjson")
+
     def serve(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        body = self.read_body()
         lines = [json.loads(line) for line in body.splitlines()]
         parts = urllib.parse.urlsplit(self.path).path.split("/")[2:]
         machine, route = (parts[1], parts[2:]) if parts[:1] == ["machines"] else ("default", parts)
         if self.server.is_dead:
             self.server.unanswered += self.path != "/livez"
             self.close_connection = True
+        elif not self.server.cluster.accepts(self.headers.get("Authorization", "")):
+            self.answer(401, {"error": "unauthenticated"})
+        elif self.server.refusal and route == ["batch"]:
+            self.refuse(len(lines))
         elif route == ["streams"]:
             self.streams(machine, lines)
         elif route == ["batch"]:
@@ -97,6 +131,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         for header in (("Content-Type", kind), ("Content-Length", str(len(body))),
                        ("X-Request-Id", "1"), ("Cache-Control", "no-store")):
             self.send_header(*header)
+        if status == 401:
+            self.send_header("WWW-Authenticate", 'Bearer realm="tidelock"')
         if self.close_connection:
             self.send_header("Connection", "close")
         self.end_headers()

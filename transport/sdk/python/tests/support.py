@@ -60,6 +60,11 @@ class Proxy:
         self.sent: List[bytes] = []
         threading.Thread(target=self._accept, daemon=True).start()
 
+    def narrow(self) -> "Proxy":
+        """Takes little ahead, so that an upload stays in the client's kernel, as on a slow link."""
+        self._listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 32 << 10)
+        return self
+
     def seen(self, text: bytes) -> int:
         return sum(text in data for data in self.sent)
 
@@ -70,9 +75,13 @@ class Proxy:
 
     def move(self, node: str) -> None:
         """Puts another node behind the address."""
+        self.divert(node)
+        self.cut()
+
+    def divert(self, node: str) -> None:
+        """Passes new connections on to another node, as a balancer does."""
         parts = urllib.parse.urlsplit(node)
         self._node = parts.hostname, parts.port or 80
-        self.cut()
 
     def close(self) -> None:
         _end(self._listener)

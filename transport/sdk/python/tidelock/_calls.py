@@ -30,7 +30,7 @@ POLLS_PER_SECOND = 500  # of all waiting commands that have no request of their 
 MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.05, 2
 MAX_LOCATIONS = 3  # tries for the position of watches, after which a command goes ahead
 MAX_EXPIRIES = 5  # answers with unapplied_ms after which a command is sent again
-OLD_TOKEN_SECONDS = 0.25  # in a queue, after which a token may have expired there
+OLD_TOKEN_SECONDS = 1  # of an attempt, after which its token may have expired on the way
 SLOW_TOKEN_SHARE = 0.1  # of the time that a command has left; see Calls._token_for
 
 
@@ -290,15 +290,13 @@ class Calls:
             whole.caller.token = token
         elif isinstance(token := await self._admit(call, token), Problem):
             return token
+        began = time.monotonic()
         answer = await self._lone.send(call, token) if self._lone.is_free() else None
-        queued = 0.0  # seconds
         if not isinstance(answer, (Result, Problem)):
             signal = self._runtime.signal()
-            attempt = Attempt(call, token, signal.set, answer)
-            began, answer = attempt.queued_at, await self._submit(attempt, signal)
-            queued = (attempt.flight.began if attempt.flight else time.monotonic()) - began
+            answer = await self._submit(Attempt(call, token, signal.set, answer), signal)
         if isinstance(answer, Problem) and 401 in (answer.status, answer.proxy_status):
-            if queued > OLD_TOKEN_SECONDS and token != whole.caller.rejected:
+            if time.monotonic() - began > OLD_TOKEN_SECONDS and token != whole.caller.rejected:
                 answer = dataclasses.replace(answer, is_token_old=True)
             whole.caller.rejected, whole.kept_token = token, None
             if token != offered and token == whole.caller.token:  # _admit ends the next attempt

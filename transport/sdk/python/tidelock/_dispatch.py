@@ -228,13 +228,17 @@ class Dispatcher:
                         self._lanes.note_answer(flight)
                     extend_deadlines(unanswered, flight.answered_at)
                     self._fail(unanswered, flight, problem)
-                last = flight.attempts[-1].answer if flight.attempts else None
-                if flight.is_full and isinstance(last, Problem) and last.status == 401:
-                    # The queue has the same token, so its upload would be in vain.
-                    self._lanes.drop_queue(flight.lane, outcomes.of_preparation(last))
+                if flight.is_upload:
+                    self._spare_uploads(flight.attempts[-1])
                 self._lanes.land(flight)
             if flight.on_landing:
                 flight.on_landing()
+
+    def _spare_uploads(self, attempt: Attempt) -> None:
+        """Lets the queued calls of a token that a node has rejected ask for a new one at once."""
+        if isinstance(attempt.answer, Problem) and attempt.answer.status == 401:
+            unsent = outcomes.of_preparation(attempt.answer)
+            self._lanes.reject_queued(attempt.call.machine, attempt.token, unsent)
 
     def _share(self, flight: Flight) -> None:
         """Orders the attempts of a flight by token, and numbers its commands.
@@ -284,7 +288,7 @@ class Dispatcher:
                 self._nodes.leave(flight.node, lane.machine)
             self._answer(flight, exchange, [(sent[i], answer) for i, answer in answers])
 
-        if flight in self._lanes.uplink.uploads:
+        if flight.is_upload:
             exchange.on_uploaded = lambda: self._locked(lambda: self._lanes.end_upload(flight))
         if lane.identifies:
             return await exchange.identify(board, deliver)

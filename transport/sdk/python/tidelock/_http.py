@@ -291,7 +291,7 @@ class Link:
             if not part:
                 raise BadResponse("the connection has ended without a response")
             received += part
-        self.patience.upload = None
+        self.patience.end_upload()
         self.response, self._body = response, Body(response)
         self._unread, self._is_free = self._body.add(received), is_written
 

@@ -8,6 +8,7 @@ from typing import Callable, Deque, Dict, Hashable, Iterable, Iterator, List, Op
 
 from ._http import MAX_CONNECTIONS, Begun
 from ._jobs import Interrupt, Loop, Task
+from ._machines import Machine
 from ._nodes import Node, Nodes
 from ._outcomes import Answer
 from ._tokens import Secret
@@ -120,6 +121,7 @@ class Flight:
         self.is_shared = False  # its attempts have several tokens
         self.on_landing: Optional[Task] = None
         self.has_boarded = self.is_full = False
+        self.is_upload = False  # it has needed room in the Uplink
         self.is_launched = False  # on the background thread; else it is the caller's to run
         self.answered_at = 0.0  # of the last answer in it, or in an earlier flight of its lane
 
@@ -167,6 +169,7 @@ class Lanes:
             if is_held or (has_room and not (is_large and self.uplink.is_full())):
                 flight = attempt.flight = self._add_flight(lane, is_held)
                 flight.attempts, flight.has_boarded = [attempt], True
+                flight.is_upload = is_large
                 if is_large:
                     self.uplink.begin(flight, attempt.size)
                 return flight
@@ -211,12 +214,15 @@ class Lanes:
         flight.attempts = [attempt for attempt in taken if attempt.answer is None]
         flight.node = self._nodes.for_call(lane.machine, lane.is_local, lane.locates)
         flight.has_boarded = flight.is_launched = True
-        flight.is_full = bool(lane.queue) and not lane.is_shared
+        flight.is_full = bool(lane.queue)
         for attempt in flight.attempts:
             attempt.flight = flight
         size = sum(attempt.size for attempt in flight.attempts)
-        if size > SMALL_BYTES or (flight.is_full and not lane.is_single):
+        is_cut = flight.is_full and size > 0 and not lane.is_single
+        flight.is_upload = not lane.is_shared and (size > SMALL_BYTES or is_cut)
+        if flight.is_upload:
             self.uplink.begin(flight, size)
+            extend_deadlines(flight.attempts, time.monotonic())  # by the wait for the Uplink
         self._unpace()
         self._pump(lane)
 
@@ -232,13 +238,17 @@ class Lanes:
             self.uplink.end(flight)
             self._unpace()
 
-    def drop_queue(self, lane: Lane, answer: Answer) -> None:
-        """Ends the queued attempts of a lane without sending them."""
-        extend_deadlines(lane.queue, lane.answered_at)
-        for attempt in lane.queue:
-            attempt.answer = attempt.answer or answer
-            attempt.wake()
-        lane.queue.clear()
+    def reject_queued(self, machine: Machine, token: Secret, answer: Answer) -> None:
+        """Ends the queued attempts of a token's own lanes without sending them."""
+        for lane in self._lanes.values():
+            is_of_token = not lane.is_shared and bool(lane.queue) and lane.queue[0].token == token
+            if is_of_token and lane.machine is machine:
+                self._update_answered_at(lane)
+                extend_deadlines(lane.queue, lane.answered_at)
+                for attempt in lane.queue:
+                    attempt.answer = attempt.answer or answer
+                    attempt.wake()
+                lane.queue.clear()
 
     def land(self, flight: Flight) -> None:
         lane = flight.lane

@@ -76,10 +76,21 @@ class Problem:
     other_addresses: int = 0  # if this one has taken no connection, or is of another cluster
     is_late: bool = False  # the deadline of the call has ended the attempt
     is_token_late: bool = False  # the token function has timed out, and may be another user's
-    is_token_old: bool = False  # a node has rejected a token that has aged in the client's queue
+    is_token_old: bool = False  # the rejected token has waited in a queue, or for an upload
     unapplied: float = 0  # the seconds of rule 7
     calls: int = 1  # in the request that has failed
-    jitter: float = dataclasses.field(default_factory=lambda: random.uniform(0.5, 1))
+
+    def __init__(self, code: str, message: str, outcome: Outcome, status: int = 0,
+                 retry_after: float = 0, wait: Optional[float] = None, **attributes: Any) -> None:
+        self.code, self.message, self.outcome = code, message, outcome
+        self.status = status  # 0: not that of a node
+        self.retry_after, self.jitter = retry_after, random.uniform(0.5, 1)
+        self.wait = wait  # the command has called wait, with this limit
+        vars(self).update(attributes)
+
+    def replace(self, **attributes: Any) -> "Problem":
+        """Returns a copy with other values of some attributes."""
+        return Problem(**{**vars(self), **attributes})
 
     def is_transient(self) -> bool:
         """Reports whether the same request may succeed later, or at another node."""

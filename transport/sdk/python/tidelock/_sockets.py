@@ -51,20 +51,19 @@ class Traffic:
 class Upload:
     """A request on its way. The kernel takes a megabyte long before the node has it."""
 
-    def __init__(self, sock: socket.socket, unsent: memoryview, on_end: Optional[Task]) -> None:
-        self.sock, self.unsent, self._on_end = sock, unsent, on_end
+    def __init__(self, sock: socket.socket, unsent: memoryview, is_awaited: bool) -> None:
+        """is_awaited says that other requests wait for its end."""
+        self.sock, self.unsent = sock, unsent
         self.began = time.monotonic()
-        self.look_at = self.began + (MIN_LOOK_SECONDS if on_end else MAX_LOOK_SECONDS)
-        self._left: Optional[int] = None  # the bytes that the node lacked at the last look
+        self.look_at = self.began + (MIN_LOOK_SECONDS if is_awaited else MAX_LOOK_SECONDS)
+        self.left: Optional[int] = None  # the bytes that the node lacked at the last look
 
     def has_moved(self) -> bool:
         """Compares with the last look, and plans the next one."""
-        now, before = time.monotonic(), self._left
-        self._left = len(self.unsent) + _unacknowledged(self.sock)
-        self.look_at = now + min(now - self.began, MAX_LOOK_SECONDS) if self._left else math.inf
-        if not self._left and self._on_end:
-            self._on_end()
-        return before not in (None, self._left)
+        now, before = time.monotonic(), self.left
+        self.left = len(self.unsent) + _unacknowledged(self.sock)
+        self.look_at = now + min(now - self.began, MAX_LOOK_SECONDS)
+        return before not in (None, self.left)
 
 
 class Patience:
@@ -72,7 +71,7 @@ class Patience:
 
     traffic = Traffic()  # a Link sets that of its node
     upload: Optional[Upload] = None
-    on_uploaded: Optional[Task] = None  # it runs once the node has the whole request
+    on_uploaded: Optional[Task] = None  # see end_upload; it may run more than once
     _moved_at = -math.inf  # of its own upload
 
     def __init__(self, quiet: float, deadline: float = math.inf) -> None:
@@ -83,23 +82,36 @@ class Patience:
     def end(self) -> float:
         return min(time.monotonic() + self.quiet, self.deadline)
 
+    def end_upload(self) -> None:
+        """Records that the node has the whole request, or has answered it."""
+        self.upload = None
+        if self.on_uploaded:
+            self.on_uploaded()
+
     async def wait(self, target: Union[socket.socket, Flag], is_write: bool = False,
                    until: float = math.inf) -> None:
         """Returns when a socket is ready or a flag is set, or raises socket.timeout."""
         began = now = time.monotonic()
         while True:
-            upload = self.upload
-            if upload and now >= upload.look_at and upload.has_moved():
-                self._moved_at = now
-                self.traffic.note(upload.began)
+            look_at = self._look(now)
             moved_at = max(self._moved_at, self.traffic.moved_at)
             end = min(max(began, moved_at) + self.quiet, self.deadline, until)
             if now >= end:
                 raise timed_out()
-            look_at = upload.look_at if upload else math.inf
             if await Wait(target, min(end, look_at, self._ring(now, moved_at)), is_write):
                 return
             now = time.monotonic()
+
+    def _look(self, now: float) -> float:
+        """Looks at the upload if that is due. It returns the time of the next look."""
+        upload = self.upload
+        if upload and now >= upload.look_at:
+            if upload.has_moved():
+                self._moved_at = now
+                self.traffic.note(upload.began)
+            if upload.left == 0:
+                self.end_upload()
+        return self.upload.look_at if self.upload else math.inf
 
     def _ring(self, now: float, moved_at: float) -> float:
         """Runs the alarm if it is due and no bytes move. It returns the time of the next one."""
@@ -151,7 +163,7 @@ async def shake_hands(sock: ssl.SSLSocket, patience: Patience) -> None:
 
 
 async def send(sock: socket.socket, data: memoryview, patience: Patience) -> None:
-    upload = patience.upload = Upload(sock, data, patience.on_uploaded)
+    upload = patience.upload = Upload(sock, data, patience.on_uploaded is not None)
     while upload.unsent:
         is_write = True
         try:

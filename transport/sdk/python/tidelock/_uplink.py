@@ -7,7 +7,7 @@ their tokens have expired. So only about a second's worth of bytes may be on the
 import time
 from typing import Dict, Hashable, Tuple
 
-SMALL_BYTES = 64 << 10  # a request up to this size never waits
+SMALL_BYTES = 16 << 10  # a request up to this size never waits
 FIRST_WINDOW_BYTES = 256 << 10
 MAX_WINDOW_BYTES = 64 << 20
 UPLOAD_SECONDS = 1  # a faster upload widens the window, and a slower one narrows it
