@@ -18,6 +18,8 @@ import tidelock
 from support import PATIENCE, Case, eventually
 
 PACKAGE = os.path.dirname(tidelock.__file__)
+# Python drops the exception of a generator that it collects, and asyncio the task that it wakes.
+UNSAFE = "<genexpr>", "call_soon"
 
 
 class Late(TimeoutError, ConnectionResetError, ValueError, KeyError, RuntimeError):
@@ -51,8 +53,8 @@ class Alarm:
 
     def _handle(self, frame: FrameType, event: str, _: Any) -> None:
         code, caller = frame.f_code, frame.f_back
-        if event not in ("call", "c_return") or not caller or code.co_name == "<genexpr>":
-            return  # Python drops the exceptions of a generator that it collects
+        if event not in ("call", "c_return") or not caller or code.co_name in UNSAFE:
+            return
         callee_of_package = event == "call" and caller.f_code.co_filename.startswith(PACKAGE)
         if code.co_filename.startswith(PACKAGE) or callee_of_package:
             self._passed.add((code, frame.f_lasti, caller.f_code, caller.f_lasti))

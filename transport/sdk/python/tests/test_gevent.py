@@ -36,8 +36,30 @@ client.call("add", [sys.argv[2]])
 print(gevent.spawn(counts.next, 30).get())
 """
 
+TIMEOUTS = """
+from gevent import monkey
+monkey.patch_all()
+import gevent, sys, tidelock
+
+client = tidelock.Client(sys.argv[1], timeout=60)
+for n in range(100):
+    assert client.call("echo", [n]) == n
+    error = TimeoutError(110, "late") if n % 2 else None
+    timeout = gevent.Timeout(n / 1e5, error)
+    try:
+        with timeout:
+            client.call("take", [sys.argv[2]], wait=30)
+    except BaseException as raised:
+        assert raised is (error or timeout), raised
+    else:
+        sys.exit("the timeout is lost")
+"""
+
 
 class Gevent(Case):
+    def test_a_timeout_reaches_the_caller_and_harms_no_later_call(self) -> None:
+        self.assertEqual(run_program(TIMEOUTS, self.name), "")
+
     def test_child_of_a_fork_takes_nothing_from_its_parent(self) -> None:
         self.assertEqual(run_program(FORK, self.name), "200\n")
 

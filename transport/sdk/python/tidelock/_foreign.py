@@ -22,10 +22,18 @@ def is_of_handler(error: BaseException) -> bool:
 
 
 def is_foreign(error: BaseException) -> bool:
-    """Is is_of_handler around the client's own code, in which each OSError has a number."""
-    if isinstance(error, OSError) and not isinstance(error, (ssl.SSLError, socket.gaierror)):
-        return error.errno is None or is_of_handler(error)
-    return is_of_handler(error)
+    """Is is_of_handler around the client's own code, which has no timeouts of sockets or gevent.
+
+    Each OSError of that code has a number, and none comes from the switch to another greenlet.
+    """
+    if isinstance(error, OSError) and error.errno is None:
+        if not isinstance(error, (ssl.SSLError, socket.gaierror)):
+            return True
+    trace = error.__traceback__
+    while trace and trace.tb_next:
+        trace = trace.tb_next
+    is_of_greenlet = trace is not None and trace.tb_frame.f_code.co_name.endswith("switch")
+    return is_of_greenlet or is_of_handler(error)
 
 
 class Suppress:
@@ -38,4 +46,4 @@ class Suppress:
         pass
 
     def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> bool:
-        return isinstance(error, self._kinds) and not is_foreign(error)
+        return error is not None and isinstance(error, self._kinds) and not is_foreign(error)
