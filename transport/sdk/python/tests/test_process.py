@@ -1,4 +1,4 @@
-"""What a process does to a client: it interrupts a call, or it ends."""
+"""What a process does to a client: it starts, it interrupts a call, or it ends."""
 
 import threading
 from unittest import mock
@@ -25,6 +25,39 @@ AFTER_A_BATCH = """
 shop.client._engine().loop.start()
 shop.client._engine().dispatcher._lanes._is_crowded = True
 """
+
+FIRST_WRITE = """
+import os, sys
+for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
+    del os.environ[name]
+before = set(sys.modules)
+import tidelock
+
+with tidelock.Client(sys.argv[1]) as client:
+    client.call("add", [sys.argv[2]])
+slow = {"asyncio", "dataclasses", "decimal", "http.client", "inspect", "urllib.request", "uuid"}
+print(slow & set(sys.modules) - before or "")
+"""
+
+LATE_NAMES = """
+import dataclasses, os, pickle, sys, tidelock, typing
+assert set(tidelock.__all__) <= set(dir(tidelock)) and not hasattr(tidelock, "Other")
+if os.fork() == 0:
+    os._exit("tidelock._items" not in sys.modules)
+assert os.wait()[1] == 0
+from tidelock import *
+assert "Event" in str(typing.get_type_hints(Client.watch)["return"])
+assert b"tidelock._streams" in pickle.dumps(Lost)
+print(dataclasses.astuple(pickle.loads(pickle.dumps(Lost("7", 1, 2)))))
+"""
+
+
+class Start(Case):
+    def test_a_write_imports_no_slow_module(self) -> None:
+        self.assertEqual(run_program(FIRST_WRITE, self.name), "\n")
+
+    def test_the_items_of_watches_are_there_when_they_are_needed(self) -> None:
+        self.assertEqual(run_program(LATE_NAMES, self.name), "('7', 1, 2)\n")
 
 
 class Exit(Case):

@@ -6,7 +6,7 @@ import re
 import uuid
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
-from typing import Any, List
+from typing import Any, ClassVar, List
 
 import tidelock
 from support import PATIENCE, Case
@@ -28,6 +28,7 @@ class Colour(str, enum.Enum):
 @dataclasses.dataclass
 class Box:
     value: Any
+    shared: ClassVar[int] = 1  # it is no field
 
 
 class Model:

@@ -1,6 +1,5 @@
 """The course of a call: its deadline, its wait, and when it is repeated."""
 
-import dataclasses
 import os
 import re
 import time
@@ -297,10 +296,10 @@ class Calls:
             answer = await self._submit(Attempt(call, token, signal.set, answer), signal)
         if isinstance(answer, Problem) and 401 in (answer.status, answer.proxy_status):
             if time.monotonic() - began > OLD_TOKEN_SECONDS and token != whole.caller.rejected:
-                answer = dataclasses.replace(answer, is_token_old=True)
+                answer = answer.replace(is_token_old=True)
             whole.caller.rejected, whole.kept_token = token, None
             if token != offered and token == whole.caller.token:  # _admit ends the next attempt
-                return dataclasses.replace(answer, is_rerouted=True)
+                return answer.replace(is_rerouted=True)
         return answer
 
     async def _submit(self, attempt: Attempt, signal: Signal) -> Answer:

@@ -1,13 +1,13 @@
 """The two clients."""
 
-import asyncio
-import dataclasses
+import copy
 import os
 import ssl
 import weakref
 from typing import (Any, AsyncIterator, Dict, Generic, Iterable, Iterator, List, Literal,
                     Mapping, Optional, Set, Tuple, Type, TypeVar, Union, cast, get_args)
 
+from . import _streams
 from ._calls import refuse_text
 from ._engine import Engine
 from ._errors import Refused
@@ -15,8 +15,8 @@ from ._hub import Subscription
 from ._machines import Machine, checked_machine
 from ._nodes import DEFAULT_TIMEOUT, Settings, base_url, checked_name
 from ._pages import Pager
-from ._runtime import Asyncio, Blocking, Runtime, run_blocking
-from ._streams import AsyncStream, Change, Event, Lost, Reader, StatusCallback, Stream
+from ._runtime import Asyncio, Blocking, Runtime, run_blocking, running_loop
+from ._streams import AsyncStream, Reader, StatusCallback, Stream
 from ._tokens import Token
 from ._values import Args, Encode, encode_args
 from ._wire import duration
@@ -25,6 +25,9 @@ T = TypeVar("T")
 C = TypeVar("C", bound="_Base")
 
 ReadLevel = Literal["linearizable", "lease", "bounded", "stale"]
+
+_Events = Union["_streams.Event", "_streams.Lost"]
+_Changes = Union["_streams.Change", "_streams.Lost"]
 
 _READ_LEVELS = get_args(ReadLevel)
 _TIMES = "attempt", "timeout", "silence"
@@ -95,7 +98,7 @@ class _Base:
         The default timeout does not count the time that a call is queued while answers arrive.
         encode converts a value of a type that the package does not know.
         """
-        settings = Settings([], token, attempt, timeout, silence, tls, encode)
+        settings = Settings(token, attempt, timeout, silence, tls, encode)
         del token  # or the traceback of a mistake below would have it
         is_one = isinstance(urls, str) or not hasattr(urls, "__iter__")
         bases = [base_url(url, machine) for url in ([cast(str, urls)] if is_one else urls)]
@@ -121,7 +124,9 @@ class _Base:
 
     def __getstate__(self) -> Settings:
         """A copy, also one in another process, has connections and sessions of its own."""
-        return dataclasses.replace(self._settings, urls=self.urls)
+        settings = copy.copy(self._settings)
+        settings.urls = self.urls
+        return settings
 
     def __setstate__(self, settings: Settings) -> None:
         self._settings = settings
@@ -259,7 +264,7 @@ class Client(_Base):
         return Stream(self._follow(name, args, read, on_status))
 
     def watch(self, topic: Optional[str] = None, *, after: Optional[str] = None,
-              on_status: Optional[StatusCallback] = None) -> Stream[Union[Event, Lost]]:
+              on_status: Optional[StatusCallback] = None) -> Stream[_Events]:
         """Yields the events of a topic, or of all, after the one with an id.
 
         Without one, it begins at its first read, or before the next command of this client.
@@ -267,7 +272,7 @@ class Client(_Base):
         return Stream(self._watch("watch", topic, after, on_status))
 
     def watch_keys(self, prefix: str = "", *, after: Optional[str] = None,
-                   on_status: Optional[StatusCallback] = None) -> Stream[Union[Change, Lost]]:
+                   on_status: Optional[StatusCallback] = None) -> Stream[_Changes]:
         """Is watch for the changes of the keys with a prefix."""
         return Stream(self._watch("watch_keys", prefix, after, on_status))
 
@@ -337,12 +342,12 @@ class AsyncClient(_Base):
         return AsyncStream(self._follow(name, args, read, on_status))
 
     def watch(self, topic: Optional[str] = None, *, after: Optional[str] = None,
-              on_status: Optional[StatusCallback] = None) -> AsyncStream[Union[Event, Lost]]:
+              on_status: Optional[StatusCallback] = None) -> AsyncStream[_Events]:
         """See Client.watch."""
         return AsyncStream(self._watch("watch", topic, after, on_status))
 
     def watch_keys(self, prefix: str = "", *, after: Optional[str] = None,
-                   on_status: Optional[StatusCallback] = None) -> AsyncStream[Union[Change, Lost]]:
+                   on_status: Optional[StatusCallback] = None) -> AsyncStream[_Changes]:
         """See Client.watch_keys."""
         return AsyncStream(self._watch("watch_keys", prefix, after, on_status))
 
@@ -362,7 +367,7 @@ class AsyncClient(_Base):
         if self._view:
             self._view.close()
         else:
-            await asyncio.get_running_loop().run_in_executor(None, self._engine().close)
+            await running_loop().run_in_executor(None, self._engine().close)
 
     async def __aenter__(self) -> "AsyncClient":
         return self

@@ -1,7 +1,6 @@
 """Carries out single attempts, and ends each by the deadline of its call."""
 
 import contextlib
-import dataclasses
 import math
 import os
 import threading
@@ -32,13 +31,11 @@ MAX_SWEEP_SECONDS = 5
 _Owner = Tuple[Hashable, Hashable, str]  # who may use a session, where, and the path of its machine
 
 
-@dataclasses.dataclass
 class _Use:
     """A session, with the token and the node of its last command."""
 
-    session: Session
-    token: Secret
-    node: Node
+    def __init__(self, session: Session, token: Secret, node: Node) -> None:
+        self.session, self.token, self.node = session, token, node
 
 
 class _Opening:
@@ -347,7 +344,7 @@ class Dispatcher:
             # If only the callers of this flight have left, another flight opens the session.
             is_interrupted = isinstance(error.__cause__, InterruptedError)
             if not is_interrupted or owner[1] is not self._nodes.for_call(machine, False):
-                opened = dataclasses.replace(outcomes.lost(error), is_rerouted=is_interrupted)
+                opened = outcomes.lost(error).replace(is_rerouted=is_interrupted)
         finally:
             with self._lock:
                 if isinstance(opened, Session):
@@ -373,9 +370,9 @@ class Dispatcher:
         is_sent = any(attempt.is_sent for attempt in attempts)
         problem = problem or outcomes.lost(NoAnswer(f"{url}: the answer is cut off", is_sent))
         if flight.interrupt.is_set:  # while callers still wait, only Nodes does that
-            problem = dataclasses.replace(problem, is_rerouted=True)
+            problem = problem.replace(is_rerouted=True)
         if problem.lacks_route and flight.lane.is_single:
-            problem = dataclasses.replace(problem, lacks_route=False)
+            problem = problem.replace(lacks_route=False)
         elif problem.lacks_route and attempts[0].call.ticket:
             node.mark_old()
             problem = outcomes.of_stranded(problem)
@@ -383,7 +380,7 @@ class Dispatcher:
         self._nodes.note(node, problem, machine)
         # A leader that takes no connection must not cost a call its only attempt.
         if is_detour and not is_sent and node is machine.shunned and node.is_down:
-            problem = dataclasses.replace(problem, is_rerouted=True)
+            problem = problem.replace(is_rerouted=True)
         for attempt in attempts:
             is_skipped = is_sent and not attempt.is_sent  # its deadline had come
             attempt.answer = outcomes.late(url, False) if is_skipped else problem

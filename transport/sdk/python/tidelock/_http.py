@@ -3,13 +3,14 @@
 import base64
 import functools
 import math
+import os
 import re
 import socket
 import ssl
+import sys
 import threading
 import time
 import urllib.parse
-import urllib.request
 from typing import Any, Callable, Dict, Generic, List, NamedTuple, Optional, Set, Tuple, TypeVar
 
 from ._foreign import Suppress, is_foreign
@@ -342,9 +343,23 @@ def _address(url: urllib.parse.SplitResult) -> Tuple[str, int]:
     return url.hostname or "", url.port or (443 if url.scheme == "https" else 80)
 
 
+def _may_have_proxy() -> bool:
+    """Reports whether urllib.request, whose import takes longer than a call, could find a proxy."""
+    has_settings = sys.platform in ("darwin", "win32")
+    return has_settings or any(name.lower() in ("http_proxy", "https_proxy") for name in os.environ)
+
+
+@functools.lru_cache(None)
+def _urllib() -> Any:
+    import urllib.request
+    return urllib.request
+
+
 def _proxy_of(url: urllib.parse.SplitResult) -> Optional[urllib.parse.SplitResult]:
-    proxy = urllib.request.getproxies().get(url.scheme)
-    if not proxy or urllib.request.proxy_bypass(url.netloc):
+    if not _may_have_proxy():
+        return None
+    proxy: Optional[str] = _urllib().getproxies().get(url.scheme)
+    if not proxy or _urllib().proxy_bypass(url.netloc):
         return None
     return urllib.parse.urlsplit(proxy if "://" in proxy else "http://" + proxy)
 
@@ -354,3 +369,7 @@ def _login(proxy: urllib.parse.SplitResult) -> Dict[str, str]:
         return {}
     login = urllib.parse.unquote(f"{proxy.username}:{proxy.password or ''}").encode()
     return {"Proxy-Authorization": "Basic " + base64.b64encode(login).decode()}
+
+
+if _may_have_proxy():
+    _urllib()  # now, as a finalizer that makes a client at exit can import nothing

@@ -9,7 +9,6 @@ node that has given it its position, until it fails there.
 """
 
 import collections
-import dataclasses
 import random
 import threading
 import time
@@ -416,7 +415,7 @@ class Hub:
                 problem = outcomes.of_line(message)
                 if problem.is_transient():
                     self._leave(c.node, s)
-                self._detach(s, dataclasses.replace(problem, jitter=c.jitter))
+                self._detach(s, problem.replace(jitter=c.jitter))
                 return
             if not s.unread:
                 s.before_unread = s.after

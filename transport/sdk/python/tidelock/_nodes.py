@@ -1,7 +1,6 @@
 """The options of a client, and the nodes that it calls."""
 
 import contextlib
-import dataclasses
 import functools
 import re
 import ssl
@@ -41,16 +40,14 @@ class DefaultTimeout(int):
 DEFAULT_TIMEOUT = DefaultTimeout(20)
 
 
-@dataclasses.dataclass
 class Settings:
-    urls: Iterable[str]  # each ends with the path of the machine
-    token: Token = dataclasses.field(repr=False)
-    attempt: float
-    timeout: float
-    silence: float
-    tls: Optional[ssl.SSLContext]
-    encode: Optional[Encode] = None
-    is_direct: bool = False  # it ignores the proxies of the environment
+    is_direct = False  # it ignores the proxies of the environment
+
+    def __init__(self, token: Token, attempt: float, timeout: float, silence: float,
+                 tls: Optional[ssl.SSLContext], encode: Optional[Encode]) -> None:
+        self.urls: Iterable[str] = []  # each ends with the path of the machine
+        self.token, self.tls, self.encode = token, tls, encode
+        self.attempt, self.timeout, self.silence = attempt, timeout, silence
 
 
 class Node:
@@ -279,7 +276,7 @@ class Nodes:
         mistakes = [node.mistake for node in self.all if node.mistaken_at >= since]
         if problem.code != "no_answer" or problem.is_mistake or not mistakes:
             return problem
-        return dataclasses.replace(problem, message=f"{problem.message}; {mistakes[0]}")
+        return problem.replace(message=f"{problem.message}; {mistakes[0]}")
 
     def leave(self, node: Node, machine: Machine) -> None:
         """Moves a machine to another node, unless another failure has done so."""

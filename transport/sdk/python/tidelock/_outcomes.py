@@ -16,7 +16,6 @@ may send a request twice, or replace its answer, so:
 The functions give the outcome of one attempt, and Fate that of a call with all its attempts.
 """
 
-import dataclasses
 import enum
 import math
 import random
@@ -54,20 +53,12 @@ class Outcome(enum.Enum):
     APPLIED = "applied"  # it was applied, but its result is lost
 
 
-@dataclasses.dataclass
 class Result:
-    value: Any
-    index: int
+    def __init__(self, value: Any, index: int) -> None:
+        self.value, self.index = value, index
 
 
-@dataclasses.dataclass
 class Problem:
-    code: str
-    message: str
-    outcome: Outcome
-    status: int = 0  # 0: not that of a node
-    retry_after: float = 0
-    wait: Optional[float] = None  # the command has called wait, with this limit
     proxy_status: int = 0
     lacks_route: bool = False  # the request can be repeated at once, as version 0.5 takes it
     is_mistake: bool = False  # no repetition at the same node helps, but one at another may
@@ -211,7 +202,7 @@ def of_batch(problem: Problem, calls: int) -> Problem:
     """Is the problem of each call in a batch that has failed as a whole (rules 2 and 3)."""
     is_of_node = problem.is_transient() or (problem.status, problem.code) in _OF_BATCHES
     outcome = problem.outcome if is_of_node else Outcome.UNKNOWN
-    return dataclasses.replace(problem, outcome=outcome, calls=calls)
+    return problem.replace(outcome=outcome, calls=calls)
 
 
 def of_sharing(problem: Problem) -> Problem:
@@ -222,18 +213,18 @@ def of_sharing(problem: Problem) -> Problem:
 
 def of_preparation(problem: Problem) -> Problem:
     """Is the problem of calls for which no session could be opened, or no identity checked."""
-    return dataclasses.replace(problem, outcome=Outcome.UNSENT)
+    return problem.replace(outcome=Outcome.UNSENT)
 
 
 def of_stranded(problem: Problem) -> Problem:
     """Is that of a command with a seq at a node without sessions: it needs a newer one (rule 5)."""
-    return dataclasses.replace(problem, status=0, lacks_route=False)
+    return problem.replace(status=0, lacks_route=False)
 
 
 def of_streams(problem: Problem) -> Problem:
     """Is that of a request for streams. What a proxy says does not end a stream."""
     is_unproven = problem.outcome is Outcome.UNKNOWN
-    return dataclasses.replace(problem, status=0) if is_unproven else problem
+    return problem.replace(status=0) if is_unproven else problem
 
 
 class Fate:
@@ -293,7 +284,7 @@ class Fate:
         if problem.outcome is Outcome.DECLINED and problem.is_transient():
             self._was_put_off |= problem.code != "keys_full"
         if problem.outcome is Outcome.UNKNOWN and problem.status not in (410, 413, CANCELLED):
-            return dataclasses.replace(problem, status=0)  # only a repetition can tell
+            return problem.replace(status=0)  # only a repetition can tell
         return problem
 
     def may_apply_twice(self) -> bool:

@@ -2,15 +2,20 @@
 
 The rules of calls and streams are coroutines that wait only through a Runtime. Those of Blocking
 never suspend, so run_blocking needs no event loop.
+
+Only code that runs in an event loop imports asyncio, so the program has loaded it already.
 """
 
-import asyncio
 import collections
 import socket
-from typing import Any, Awaitable, Coroutine, Deque, Optional, Protocol, TypeVar, cast
+from typing import (TYPE_CHECKING, Any, Awaitable, Coroutine, Deque, Optional, Protocol, TypeVar,
+                    cast)
 
 from ._foreign import Suppress
 from ._jobs import Latch, is_ready, seconds_until
+
+if TYPE_CHECKING:
+    import asyncio
 
 T = TypeVar("T")
 
@@ -64,6 +69,11 @@ class _ThreadSignal(Latch):
         self.block(seconds)
 
 
+def running_loop() -> "asyncio.AbstractEventLoop":
+    import asyncio
+    return asyncio.get_running_loop()
+
+
 class Asyncio:
     may_block = False
 
@@ -71,13 +81,14 @@ class Asyncio:
         self._waker: Optional[_Waker] = None
 
     def signal(self) -> Signal:
-        waker, loop = self._waker, asyncio.get_running_loop()
+        waker, loop = self._waker, running_loop()
         if waker is None or waker.loop is not loop:
             waker = self._waker = _Waker(loop)
         return _LoopSignal(waker)
 
     async def resolve(self, token: Awaitable[T], deadline: float) -> T:
         """Unlike the wait_for of older versions of Python, it stays in the caller's task."""
+        import asyncio
         task, is_late = asyncio.current_task(), False
         assert task
 
@@ -85,7 +96,7 @@ class Asyncio:
             nonlocal is_late
             is_late = bool(task and task.cancel())
 
-        timer = asyncio.get_running_loop().call_later(seconds_until(deadline), expire)
+        timer = running_loop().call_later(seconds_until(deadline), expire)
         try:
             return await token
         except asyncio.CancelledError:
@@ -100,7 +111,7 @@ class Asyncio:
             if not future.done():
                 future.set_result(has_come)
 
-        loop, descriptor = asyncio.get_running_loop(), sock.fileno()
+        loop, descriptor = running_loop(), sock.fileno()
         future: "asyncio.Future[bool]" = loop.create_future()
         timer = loop.call_later(seconds_until(until), end, False)
         with Suppress(NotImplementedError):  # on Windows, the background thread has to wait
@@ -120,7 +131,7 @@ class Asyncio:
 class _Waker:
     """Completes futures from other threads, and wakes the loop once for a whole batch."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(self, loop: "asyncio.AbstractEventLoop") -> None:
         self.loop = loop
         self._futures: Deque["asyncio.Future[None]"] = collections.deque()
         self._is_due = False

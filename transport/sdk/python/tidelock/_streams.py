@@ -1,11 +1,12 @@
 """Streams as their readers see them, and the rules by which they go on."""
 
-import asyncio
-import dataclasses
+import functools
 import math
 import os
+import sys
 import time
-from typing import Any, Awaitable, Callable, Dict, Generic, Optional, Tuple, TypeVar, Union
+from typing import (TYPE_CHECKING, Any, Awaitable, Callable, Dict, Generic, Optional, Tuple,
+                    TypeVar, Union)
 
 from . import _tokens as tokens
 from ._calls import checked_timeout
@@ -15,48 +16,37 @@ from ._hub import Message, Subscription
 from ._identities import Verdict
 from ._lanes import Attempt
 from ._outcomes import Problem, of_line, of_streams
-from ._runtime import run_blocking
+from ._runtime import run_blocking, running_loop
+
+if TYPE_CHECKING:
+    import asyncio
+
+    from ._items import Change as Change, Event as Event, Lost as Lost  # noqa: F401
 
 T = TypeVar("T")
 
 MIN_ASK_SECONDS = 1  # for the last token that a stream asks for before it ends
 MAX_RESTARTS = 3  # in a row, for a claim outside the identity; see Reader._must_restart
 
+ITEMS = "Change", "Event", "Lost"  # the names that _items.py gives this module at their first use
+
 StatusCallback = Callable[[bool, Optional[Error]], object]
 
 
-@dataclasses.dataclass(frozen=True)
-class Event:
-    """What a command has emitted. A watch with after=id continues behind it."""
-
-    id: str
-    index: int
-    topic: str
-    value: Any
+@functools.lru_cache(None)
+def _load_items() -> Any:
+    from . import _items
+    return _items
 
 
-@dataclasses.dataclass(frozen=True)
-class Change:
-    """A write to a key: op is "put" or "del". The last three are for maps within rows."""
+if not TYPE_CHECKING:
+    def __getattr__(name):
+        if name not in ITEMS:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(_load_items(), name)
 
-    id: str
-    index: int
-    collection: str
-    key: Any
-    op: str
-    value: Any
-    owner: Any = None
-    cleared: bool = False
-    moved_from: Any = None
-
-
-@dataclasses.dataclass(frozen=True)
-class Lost:
-    """Some events of the entries first to last are gone, so read the state again."""
-
-    id: str
-    first: int
-    last: int
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_load_items)  # a child would wait for ever for a half-done import
 
 
 class Reader:
@@ -342,7 +332,7 @@ def _find_user(engine: Engine, s: Subscription) -> Optional["asyncio.Task[None]"
         tokens.drop(pending)  # the task may have been cancelled before it began
         s.wake()
 
-    task = asyncio.create_task(finish())
+    task = running_loop().create_task(finish())
     task.add_done_callback(end)
     return task
 
@@ -354,21 +344,22 @@ def _bind(s: Subscription, token: Union[tokens.Secret, Problem]) -> None:
 
 def _has_event_loop() -> bool:
     try:
-        return asyncio.get_running_loop().is_running()
+        return "asyncio" in sys.modules and running_loop().is_running()
     except RuntimeError:
         return False
 
 
-def _item(kind: str, message: Message) -> Union[Any, Event, Change, Lost]:
+def _item(kind: str, message: Message) -> Any:
     if message.get("event") == "lost":
-        return Lost(message["id"], message["from"], message["to"])
+        return _load_items().Lost(message["id"], message["from"], message["to"])
     v = message["value"]
     if kind == "follow":
         return v
     if kind == "watch":
-        return Event(message["id"], v["index"], v["topic"], v.get("value"))
-    return Change(message["id"], v["index"], v["collection"], v["key"], v["op"], v.get("value"),
-                  v.get("owner"), v.get("cleared", False), v.get("from"))
+        return _load_items().Event(message["id"], v["index"], v["topic"], v.get("value"))
+    return _load_items().Change(
+        message["id"], v["index"], v["collection"], v["key"], v["op"], v.get("value"),
+        v.get("owner"), v.get("cleared", False), v.get("from"))
 
 
 class _Closable:

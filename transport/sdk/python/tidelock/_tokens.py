@@ -1,11 +1,13 @@
 """Tokens: how the client gets them, keeps them out of tracebacks, and tells their users apart."""
 
 import base64
+import collections.abc
 import functools
-import inspect
 import json
 import re
-from typing import Any, Awaitable, Callable, Dict, FrozenSet, Hashable, Optional, Protocol, Union
+import types
+from typing import (Any, Awaitable, Callable, Dict, FrozenSet, Hashable, Optional, Protocol, Union,
+                    cast)
 
 from ._foreign import Suppress, is_of_handler
 from ._outcomes import Problem, no_token
@@ -15,6 +17,7 @@ Token = Union[str, Callable[[], Union[Optional[str], Awaitable[Optional[str]]]],
 
 MAX_PARSED_TOKENS = 4096  # as many as the sessions of a client
 
+_CO_ITERABLE_COROUTINE = 0x100  # the flag of types.coroutine
 _VALID = re.compile("[!-~]*")
 _RENEWED_CLAIMS = "iat", "exp", "nbf", "jti"
 
@@ -51,9 +54,9 @@ def ask(source: _Source) -> Union[Secret, Problem, Awaitable[Optional[str]]]:
         return _NOBODY
     try:
         token: Any = source.token() if callable(source.token) else source.token
-        if isinstance(token, str) or not inspect.isawaitable(token):
+        if isinstance(token, str) or not _is_awaitable(token):
             return _checked(token)
-        return token
+        return cast("Awaitable[Optional[str]]", token)
     except Exception as error:
         if is_of_handler(error):
             raise
@@ -78,8 +81,15 @@ async def resolve(asked: Awaitable[Optional[str]], runtime: Runtime,
 
 def drop(asked: Awaitable[Optional[str]]) -> None:
     """Spares the warning that a coroutine was never awaited."""
-    if inspect.iscoroutine(asked):
+    if isinstance(asked, types.CoroutineType):
         asked.close()
+
+
+def _is_awaitable(v: object) -> bool:
+    """Is inspect.isawaitable, whose import takes longer than a call."""
+    if isinstance(v, types.GeneratorType):
+        return bool(v.gi_code.co_flags & _CO_ITERABLE_COROUTINE)
+    return isinstance(v, collections.abc.Awaitable)
 
 
 def _checked(token: object) -> Union[Secret, Problem]:

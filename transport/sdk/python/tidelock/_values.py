@@ -1,13 +1,10 @@
 """Converts Python's values to the JSON of the API, with its tags, and back."""
 
 import base64
-import dataclasses
 import datetime
-import decimal
 import enum
 import json
 import math
-import uuid
 from typing import Any, Callable, ClassVar, Dict, List, Mapping, Optional, Protocol, Sequence, Union
 
 from ._foreign import is_of_handler
@@ -174,15 +171,14 @@ def _convert(v: object, encode: Optional[Encode]) -> object:
         return v // _MILLISECOND
     if isinstance(v, (datetime.date, datetime.time)):
         return v.isoformat()
-    if isinstance(v, uuid.UUID):
+    if _is_a(v, "uuid", "UUID"):
         return str(v)
-    if isinstance(v, decimal.Decimal):
-        if not v.is_finite() or abs(v.adjusted()) > MAX_EXPONENT:
-            raise _Unfit(ValueError, "a Decimal must be finite, with an exponent of at most "
-                         f"{MAX_EXPONENT}, got {v}")
-        return format(v, "f")
-    if dataclasses.is_dataclass(v) and not isinstance(v, type):
-        return {field.name: getattr(v, field.name) for field in dataclasses.fields(v)}
+    if _is_a(v, "decimal", "Decimal"):
+        return _decimal_text(v)
+    if (fields := getattr(type(v), "__dataclass_fields__", None)) is not None:
+        # As dataclasses.fields does, it leaves out each ClassVar and InitVar.
+        return {name: getattr(v, name) for name, field in fields.items()
+                if field._field_type.name == "_FIELD"}
     if encode is None:
         raise _Unfit(TypeError, f"a script has no value like {type(v).__name__}; convert it first, "
                      "or give the client the option encode")
@@ -196,6 +192,18 @@ def _convert(v: object, encode: Optional[Encode]) -> object:
     if encoded is None:  # as from a function that has no branch for the type
         raise _Unfit(TypeError, f"encode has returned None for a {type(v).__name__}")
     return encoded
+
+
+def _is_a(v: object, module: str, name: str) -> bool:
+    """Is isinstance without the import of a module, which most programs would not need."""
+    return any((kind.__module__, kind.__name__) == (module, name) for kind in v.__class__.__mro__)
+
+
+def _decimal_text(v: Any) -> str:
+    if not v.is_finite() or abs(v.adjusted()) > MAX_EXPONENT:
+        raise _Unfit(ValueError, "a Decimal must be finite, with an exponent of at most "
+                     f"{MAX_EXPONENT}, got {v}")
+    return format(v, "f")
 
 
 def _untagged(table: Dict[str, Any]) -> object:

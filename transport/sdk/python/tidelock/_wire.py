@@ -1,6 +1,5 @@
 """The requests for calls: sessions and batches, and the single calls of version 0.5."""
 
-import dataclasses
 import functools
 import math
 import os
@@ -268,7 +267,7 @@ def _of_managing(problem: Problem, node: Node) -> Problem:
         return problem
     url = node.describe("")
     message = f"{url}: creating and dropping machines needs a node of version 0.7 or later"
-    return dataclasses.replace(problem, message=message, is_mistake=True)
+    return problem.replace(message=message, is_mistake=True)
 
 
 def _of_shared(problem: Problem, status: int, node: Node) -> Problem:
