@@ -44,7 +44,7 @@ func TestSDKInPython(t *testing.T) {
 	}
 	tests := []string{
 		"test_time", "test_order", "test_users", "test_values", "test_growth", "test_process",
-		"test_views", "test_queues", "test_lone",
+		"test_views", "test_queues", "test_lone", "test_exceptions", "test_links", "test_shared",
 	}
 	t.Run("usual", func(t *testing.T) {
 		run(t, programs, python(), append(tests, "test_gevent")...)
