@@ -62,7 +62,20 @@ class Dispatcher:
     def submit(self, attempt: Attempt, may_block: bool) -> None:
         """Begins an attempt. If it is alone and may block, it runs on the caller's thread."""
         try:
-            self._submit(attempt, may_block)
+            with self._lock:
+                if self._is_closed:
+                    attempt.answer = outcomes.cancelled(attempt.is_sent)
+                    if attempt.begun:
+                        attempt.begun.sock.close()
+                    return
+                flight = self._lanes.add(attempt, may_block)
+                if flight is None:
+                    if attempt.call.deadline < self._sweep_at or self._sweep_at == math.inf:
+                        self._plan_sweep(attempt.call.deadline)
+                    return
+            run_here(self._fly(flight), flight.interrupt)
+            if attempt.answer is None:  # it has joined another flight
+                self._locked(lambda: self._plan_sweep(attempt.call.deadline))
         except BaseException:
             self._locked(lambda: self._repair(attempt))
             raise
@@ -117,22 +130,6 @@ class Dispatcher:
                 exchange = Exchange(self._nodes, use.node, path, use.token, CLOSE_SECONDS, deadline,
                                     interrupt)
                 run_here(exchange.close_session(use.session), interrupt)
-
-    def _submit(self, attempt: Attempt, may_block: bool) -> None:
-        with self._lock:
-            if self._is_closed:
-                attempt.answer = outcomes.cancelled(attempt.is_sent)
-                if attempt.begun:
-                    attempt.begun.sock.close()
-                return
-            flight = self._lanes.add(attempt, may_block)
-            if flight is None:
-                if attempt.call.deadline < self._sweep_at or self._sweep_at == math.inf:
-                    self._plan_sweep(attempt.call.deadline)
-                return
-        run_here(self._fly(flight), flight.interrupt)
-        if attempt.answer is None:  # it has joined another flight
-            self._locked(lambda: self._plan_sweep(attempt.call.deadline))
 
     def _repair(self, attempt: Attempt) -> None:
         """Does what an exception on the caller's thread has left undone, at whatever point."""

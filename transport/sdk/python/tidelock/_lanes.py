@@ -2,6 +2,7 @@
 
 import collections
 import itertools
+import operator
 import sys
 import time
 from typing import Callable, Deque, Dict, Hashable, Iterable, Iterator, List, Optional
@@ -33,6 +34,8 @@ SPARE_FLIGHTS = MAX_CONNECTIONS // 3  # beyond MAX_FLIGHTS, for machines that ha
 MAX_HELD = MAX_CONNECTIONS // 3  # flights held for waiting commands; the users of further ones poll
 MAX_LANE_HELD = 4  # further waiting commands of a user join one of these, which is sent anew
 MERGE_SECONDS = 0.1  # between two such changes of a lane
+
+_size_of = operator.attrgetter("size")
 
 
 class Attempt:
@@ -87,8 +90,8 @@ class Lane:
 
     def is_large(self) -> bool:
         """Reports whether the queue needs room in the Uplink."""
-        sizes = itertools.accumulate(attempt.size for attempt in self.queue)
-        return not (self.waits or self.is_shared) and any(size > SMALL_BYTES for size in sizes)
+        first = itertools.islice(self.queue, SMALL_BYTES // LINE_BYTES)  # so many are enough
+        return not (self.waits or self.is_shared) and sum(map(_size_of, first)) > SMALL_BYTES
 
     def release(self, tokens: Iterable[Secret]) -> None:
         """Records that a call of each token has left a shared lane."""
@@ -217,7 +220,7 @@ class Lanes:
         flight.is_full = bool(lane.queue)
         for attempt in flight.attempts:
             attempt.flight = flight
-        size = sum(attempt.size for attempt in flight.attempts)
+        size = sum(map(_size_of, flight.attempts))
         is_cut = flight.is_full and size > 0 and not lane.is_single
         flight.is_upload = not lane.is_shared and (size > SMALL_BYTES or is_cut)
         if flight.is_upload:
@@ -306,31 +309,26 @@ class Lanes:
             group = call  # such a node needs a connection for each waiting command
         elif call.kind in ("await", "locate", "identify"):
             group = call.kind
-        if not needs_batch and not is_single and self._may_share(attempt, node):
-            lane = self._lane_for(call, None, group, is_single)
-            if lane.shares.get(attempt.token, 0) < MAX_SHARING_CALLS:
-                return lane
-        return self._lane_for(call, attempt.token, group, is_single)
-
-    def _lane_for(self, call: Call, token: Optional[Secret], group: Hashable,
-                  is_single: bool) -> Lane:
-        name = (call.machine, token, group, is_single, call.is_local, call.history)
-        lane = self._lanes.get(name)
-        if lane is None:
-            lane = self._lanes[name] = Lane(name, call, is_single, token is None)
-        return lane
-
-    def _may_share(self, attempt: Attempt, node: Node) -> bool:
-        """Reports whether an attempt may use a shared lane. A client with one token uses none."""
-        call, token = attempt.call, attempt.token
-        if token != self._last_token:
+        if attempt.token != self._last_token:
             if self._last_token is not None:
                 self._mixed_until = attempt.queued_at + MIXED_SECONDS
-            self._last_token = token
-        if attempt.queued_at >= self._mixed_until or not token or not call.may_share:
-            return False
+            self._last_token = attempt.token
+        kind = call.machine, group, is_single, call.is_local, call.history
+        is_mixed = attempt.queued_at < self._mixed_until  # else one token has the client to itself
+        is_shared = is_mixed and not is_single and self._may_share(attempt, node, kind)
+        name = kind if is_shared else (kind, attempt.token)
+        lane = self._lanes.get(name)
+        if lane is None:
+            lane = self._lanes[name] = Lane(name, call, is_single, is_shared)
+        return lane
+
+    def _may_share(self, attempt: Attempt, node: Node, name: Hashable) -> bool:
+        """Reports whether an attempt may use the shared lane with a name."""
+        call, token, lane = attempt.call, attempt.token, self._lanes.get(name)
+        is_new = call.may_share and not call.ticket and not attempt.begun
         is_plain = call.kind in ("command", "query") and _sharing_size(attempt) <= MAX_SHARING_BYTES
-        return is_plain and node.may_share()
+        has_room = lane is None or lane.shares.get(token, 0) < MAX_SHARING_CALLS
+        return bool(token) and is_new and is_plain and has_room and node.may_share()
 
     def _may_hold(self, lane: Lane) -> bool:
         return lane.waits and (lane.is_single or self._held < MAX_HELD)

@@ -158,9 +158,9 @@ class Exchange:
                 return _of_shared(problem, response.status, self.node) if is_shared else problem
             lines = Lines()
             while part := await link.read():
-                parsed = decode(b"[%s]" % b",".join(filter(None, lines.add(part))))
-                answers = [(line["call"], answer_in(line)) for line in parsed]
-                if any(isinstance(a, Problem) and a.is_unavailable() for _, a in answers):
+                text = b"[%s]" % b",".join(filter(None, lines.add(part)))
+                answers = [(line["call"], answer_in(line)) for line in decode(text)]
+                if b'"error"' in text and any(_is_unavailable(answer) for _, answer in answers):
                     link.abandon_node()
                 self.has_ended = link.has_ended()
                 deliver(answers)
@@ -268,6 +268,10 @@ def _of_managing(problem: Problem, node: Node) -> Problem:
     url = node.describe("")
     message = f"{url}: creating and dropping machines needs a node of version 0.7 or later"
     return problem.replace(message=message, is_mistake=True)
+
+
+def _is_unavailable(answer: Answer) -> bool:
+    return isinstance(answer, Problem) and answer.is_unavailable()
 
 
 def _of_shared(problem: Problem, status: int, node: Node) -> Problem:
