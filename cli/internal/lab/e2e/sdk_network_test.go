@@ -7,10 +7,11 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"strings"
+	"path"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,7 +23,8 @@ const (
 	maxDelay   = 200 * time.Millisecond
 )
 
-// network has proxies that lose, delay or repeat some requests, and that can close sessions.
+// network has proxies that lose, delay or repeat some requests, and cut some answers short. They
+// can also close sessions.
 type network struct {
 	batches  atomic.Int64 // that a node has answered
 	faults   atomic.Int64
@@ -36,23 +38,32 @@ type network struct {
 
 // proxy returns the URL of a new proxy, which passes each request to any of some nodes.
 func (n *network) proxy(t *testing.T, nodes ...string) string {
+	return startProxy(t, n.handler(t, nodes...))
+}
+
+// handler is what a proxy does. It fails the test if a shared request has credentials of its own.
+func (n *network) handler(t *testing.T, nodes ...string) func(http.ResponseWriter, heldRequest) {
 	t.Cleanup(n.copies.Wait)
-	return startProxy(t, func(w http.ResponseWriter, r heldRequest) {
+	return func(w http.ResponseWriter, r heldRequest) {
+		if r.isShared() && r.Header["Authorization"] != nil {
+			t.Errorf("%s has the header Authorization", r.URL.Path)
+		}
 		n.serve(w, r, func() string { return nodes[rand.IntN(len(nodes))] })
-	})
+	}
 }
 
 func (n *network) serve(w http.ResponseWriter, r heldRequest, node func() string) {
-	if s, ok := r.session(); ok {
+	for _, s := range r.sessions() {
 		n.sessions.Store(s, true)
 	}
 	drop := func() { panic(http.ErrAbortHandler) }
 	delay := func() { <-time.After(rand.N(maxDelay)) }
 	copyNow := func() { r.sendCopy(node()) }
 	copyLate := func() { n.copies.Go(func() { delay(); copyNow() }) }
+	cutAnswer := func() { r.passInPart(w, node()) }
 	closeSession := func() { n.closeUnderLoad(r, node()) }
 	faults := [][]func(){
-		{drop}, {copyNow, drop}, {copyLate, drop}, {copyLate}, {delay},
+		{drop}, {copyNow, drop}, {copyLate, drop}, {copyLate}, {delay}, {cutAnswer, drop},
 		{copyNow, closeSession}, {copyLate, closeSession},
 	}
 	if i := rand.IntN(faultEvery); i < len(faults) {
@@ -77,8 +88,8 @@ func (n *network) setClosing(isClosing bool) {
 func (n *network) closeUnderLoad(r heldRequest, node string) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	if s, ok := r.session(); ok && n.isClosing {
-		n.close(s, node)
+	if all := r.sessions(); len(all) > 0 && n.isClosing {
+		n.close(all[rand.IntN(len(all))], node)
 	}
 }
 
@@ -122,23 +133,53 @@ func (r heldRequest) pass(w http.ResponseWriter, node string) {
 	passTo(node).ServeHTTP(w, twin)
 }
 
-// sendCopy sends the request even if its client has left, and returns the status of the answer.
-func (r heldRequest) sendCopy(node string) int {
+// passInPart passes the request on, and writes the answer up to a random byte.
+func (r heldRequest) passInPart(w http.ResponseWriter, node string) {
+	answer := r.sendCopy(node)
+	maps.Copy(w.Header(), answer.Header())
+	w.WriteHeader(answer.Code)
+	_, _ = w.Write(answer.Body.Next(rand.IntN(answer.Body.Len() + 1))) // the client may have left
+	_ = http.NewResponseController(w).Flush()
+}
+
+// sendCopy sends the request even if its client has left, and returns the answer.
+func (r heldRequest) sendCopy(node string) *httptest.ResponseRecorder {
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
 	answer := httptest.NewRecorder()
 	heldRequest{r.WithContext(ctx), r.body}.pass(answer, node)
-	return answer.Code
+	return answer
 }
+
+// isShared reports whether the request carries batches that each have their own token.
+func (r heldRequest) isShared() bool { return path.Base(r.URL.Path) == "batches" }
 
 // usedSession is a session that a batch has named, with the credentials of that batch.
 type usedSession struct{ path, authorization string }
 
+// sessions returns the session of each batch that names one.
+func (r heldRequest) sessions() (all []usedSession) {
+	for text := range bytes.Lines(r.body) {
+		var line struct{ Token, Session string }
+		if json.Unmarshal(text, &line) != nil || line.Session == "" { // as in other bodies
+			continue
+		}
+		authorization := r.Header.Get("Authorization")
+		if r.isShared() {
+			authorization = "Bearer " + line.Token
+		}
+		route := path.Join(path.Dir(r.URL.Path), "sessions", line.Session)
+		all = append(all, usedSession{route, authorization})
+	}
+	return all
+}
+
+// session returns the first of the sessions.
 func (r heldRequest) session() (usedSession, bool) {
-	var first struct{ Session string }
-	_ = json.NewDecoder(bytes.NewReader(r.body)).Decode(&first) // other bodies name no session
-	path := strings.TrimSuffix(r.URL.Path, "batch") + "sessions/" + first.Session
-	return usedSession{path, r.Header.Get("Authorization")}, first.Session != ""
+	if all := r.sessions(); len(all) > 0 {
+		return all[0], true
+	}
+	return usedSession{}, false
 }
 
 // close reports whether a node has confirmed that the session is gone.
@@ -147,5 +188,5 @@ func (s usedSession) close(node string) bool {
 	if s.authorization != "" {
 		r.Header.Set("Authorization", s.authorization)
 	}
-	return heldRequest{Request: r}.sendCopy(node) == http.StatusOK
+	return heldRequest{Request: r}.sendCopy(node).Code == http.StatusOK
 }
