@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -22,20 +23,28 @@ type appended struct {
 	IsUnordered bool   // the manual lets the command change places
 }
 
-// read returns the numbers that the machine has applied.
-func (j journal) read(t *testing.T, n *Node, token string) (numbers []int) {
+func journalScript(t *testing.T) string {
+	script, err := filepath.Abs("testdata/journal.lua")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return script
+}
+
+// readJournal returns the entries that the machine has appended.
+func readJournal[Entry any](t *testing.T, j journal, n *Node, token string) (entries []Entry) {
 	for {
 		status, text, err := n.ask(t.Context(), "POST", "/v1/machines/"+j.Machine+"/queries/after",
-			fmt.Sprintf("[%q,%d]", j.Writer, len(numbers)),
+			fmt.Sprintf("[%q,%d]", j.Writer, len(entries)),
 			http.Header{"Authorization": {"Bearer " + token}, "Raft-Timeout": {"20s"}})
-		var page struct{ Value []int }
+		var page struct{ Value []Entry }
 		if err != nil || status != http.StatusOK || json.Unmarshal([]byte(text), &page) != nil {
 			t.Fatalf("%v: got %d, %s, %v", j, status, text, err)
 		}
 		if len(page.Value) == 0 {
-			return numbers
+			return entries
 		}
-		numbers = append(numbers, page.Value...)
+		entries = append(entries, page.Value...)
 	}
 }
 

@@ -51,10 +51,7 @@ func TestSDKKeepsOrderOnAFaultyNetwork(t *testing.T) {
 }
 
 func newOrderRun(t *testing.T) *orderRun {
-	script, err := filepath.Abs("testdata/journal.lua")
-	if err != nil {
-		t.Fatal(err)
-	}
+	script := journalScript(t)
 	r := &orderRun{t: t, outcomes: map[journal][]appended{}, counts: map[string]int{}}
 	r.Cluster = programs.Cluster(t, 3, "--script", script)
 	r.Leader(t)
@@ -88,7 +85,8 @@ func (r *orderRun) run(urls ...string) {
 	}
 	r.network.copies.Wait()
 	for j, outcomes := range r.outcomes {
-		if err := checkJournal(j.read(r.t, r.Node(1), r.tokens["root"]), outcomes); err != nil {
+		numbers := readJournal[int](r.t, j, r.Node(1), r.tokens["root"])
+		if err := checkJournal(numbers, outcomes); err != nil {
 			r.t.Errorf("%s on %s: %v", j.Writer, j.Machine, err)
 		}
 	}

@@ -1,4 +1,5 @@
--- The machine of sdk_order_test.go. It records in which order it applies the commands of each writer.
+-- The machine of sdk_order_test.go and sdk_users_test.go. It records in which order it applies the
+-- commands of each writer.
 local lengths, numbers = state.map("lengths"), state.map("numbers")
 local commands, queries = {}, {}
 
@@ -8,6 +9,23 @@ function commands.append(writer, number)
   numbers:set(writer .. " " .. place, number)
   return place
 end
+
+-- Names a call and its caller, as the machine sees the caller.
+local function signature(number)
+  return ctx.user() .. "/" .. ((ctx.claims() or {}).tenant or "") .. " " .. number
+end
+
+-- Appends to one journal for all callers.
+function commands.sign(number)
+  local entry = { number = number, signature = signature(number) }
+  return { signature = entry.signature, place = commands.append("signed", entry) }
+end
+
+function commands.object(number) fail("objection", signature(number)) end
+
+function queries.greet(number) return { signature = signature(number) } end
+
+function queries.doubt(number) fail("objection", signature(number)) end
 
 function commands.refuse() fail("no", "as asked") end
 
