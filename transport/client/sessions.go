@@ -252,6 +252,9 @@ func (c *Client) failed(t *task, reply Reply, r *wire.Reply) (Reply, bool, error
 		}
 		reply.Value = r.Value // the public part of a status
 	}
+	if t.unknown != nil && session.IsForOtherClaims(failure) {
+		return Reply{}, true, t.unknown // the issuer's claims may have changed since that attempt
+	}
 	if t.isForeignSession && t.unknown != nil && r.Code == session.CodeExpired {
 		return Reply{}, true, t.unknown // or its client would repeat it in a new session
 	}

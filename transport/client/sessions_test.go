@@ -420,21 +420,29 @@ func TestSessionsSurviveSeveredConnections(t *testing.T) {
 // TestRefusedTypesLeaveAnEarlierAttemptUnknown has a script with other types take over between two
 // attempts of a command.
 func TestRefusedTypesLeaveAnEarlierAttemptUnknown(t *testing.T) {
-	testRefusalAfterUnknown(t, "bad_arguments")
+	testRefusalAfterUnknown(t, core.Failure{Code: "bad_arguments"})
 }
 
 func TestFullDiskLeavesAnEarlierAttemptUnknown(t *testing.T) {
-	testRefusalAfterUnknown(t, core.CodeDiskFull)
+	testRefusalAfterUnknown(t, core.Failure{Code: core.CodeDiskFull})
 }
 
-func testRefusalAfterUnknown(t *testing.T, code string) {
+func TestOtherClaimsLeaveAnEarlierAttemptUnknown(t *testing.T) {
+	testRefusalAfterUnknown(t, core.Failure{
+		Code: session.CodeKeyReused,
+		Message: "the idempotency key or seq was first used with other claims in the token, " +
+			"such as another tenant; that command may have been applied",
+	})
+}
+
+func testRefusalAfterUnknown(t *testing.T, refusal core.Failure) {
 	nodes, l := newCluster(t, 1), newReplicated()
 	var first sync.Once
 	nodes[0].set(func(r core.Request) *core.Reply {
 		if isOpening(r) {
 			return l.carryOut(r)
 		}
-		reply := &core.Reply{Result: core.Result{Failure: &core.Failure{Code: code}}}
+		reply := &core.Reply{Result: core.Result{Failure: &refusal}}
 		first.Do(func() { reply = &core.Reply{Err: core.ErrUnknownOutcome} })
 		return reply
 	})
