@@ -28,6 +28,750 @@ __export(src_exports, {
 });
 module.exports = __toCommonJS(src_exports);
 
+// src/platform.ts
+var host = globalThis;
+var isNode = Boolean(host.process?.versions?.node);
+var isBrowser = !isNode && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
+var isWindows = () => host.process?.platform === "win32";
+function loadModule(name) {
+  const module2 = host.process?.getBuiltinModule?.(name);
+  return module2 ?? import(
+    /* webpackIgnore: true */
+    /* @vite-ignore */
+    name
+  ).then((loaded) => loaded.default);
+}
+var now = () => performance.now() / 1e3;
+var moment = () => ({ time: now(), date: Date.now() });
+var ageOf = ({ time, date }) => Math.max(now() - time, (Date.now() - date) / 1e3);
+var MAX_TIMER_MS = 2 ** 31 - 1;
+var delayOf = (seconds) => Math.min(Math.ceil(1e3 * seconds), MAX_TIMER_MS);
+var afterCallbacks = globalThis.setImmediate?.bind(globalThis) ?? ((run) => void Promise.resolve().then(run));
+function randomId() {
+  const words = new Uint32Array(4);
+  if (typeof crypto !== "undefined")
+    return crypto.getRandomValues(words).join("-");
+  return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`;
+}
+var isUnreached = (error) => error?.cause?.syscall === "connect";
+var wasIdle = (error) => error?.wasIdle === true;
+function isUnsent(error) {
+  const cause = error?.cause;
+  const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
+  const isConnecting = isUnreached(error) || cause?.syscall === "getaddrinfo";
+  return isConnecting || codes.test(String(cause?.code));
+}
+function sleep(seconds, signals) {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      for (const stop of stops)
+        stop();
+      resolve();
+    };
+    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : delayOf(seconds));
+    const stops = signals.map((signal) => onAbort(signal, end));
+  });
+}
+var listeners = /* @__PURE__ */ new WeakMap();
+function onAbort(signal, listener) {
+  if (!signal)
+    return () => void 0;
+  const all = listeners.get(signal) ?? /* @__PURE__ */ new Set();
+  if (!listeners.has(signal)) {
+    listeners.set(signal, all);
+    signal.addEventListener("abort", () => all.forEach((each) => each()));
+  }
+  all.add(listener);
+  return () => all.delete(listener);
+}
+function isOfOtherAuthority(cause) {
+  const codes = /^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED_CERT|^CERT_SIGNATURE_FAILURE$/;
+  return codes.test(String(cause?.code));
+}
+function isHandshakeFault(error) {
+  const fault = error?.cause ?? error;
+  const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
+  const isPlain2 = fault?.code === "EPROTO" && /wrong version number/.test(String(fault.message));
+  return isPlain2 || codes.test(String(fault?.code));
+}
+
+// src/node-http.ts
+var IDLE_SECONDS = 110;
+var SAFE_IDLE_SECONDS = 4;
+var WATCH_SECONDS = 1;
+var MAX_IDLE_SOCKETS = 64;
+var MAX_TARGETS = 1024;
+var HEADERS = { "Content-Type": "text/plain;charset=UTF-8", "User-Agent": "tidelock" };
+var host2 = globalThis;
+var FIRST_DISPATCHER = Symbol.for("undici.globalDispatcher.1");
+var SECOND_DISPATCHER = Symbol.for("undici.globalDispatcher.2");
+var checked = {};
+function isFetchOfNode() {
+  const { fetch: fetch2, [FIRST_DISPATCHER]: first, [SECOND_DISPATCHER]: second } = host2;
+  if (fetch2 !== checked.fetch || first !== checked.first || second !== checked.second) {
+    const isWrapper = second !== void 0 && first?.constructor.name === "Dispatcher1Wrapper";
+    const arePlain = isPlain(second) && (isWrapper || isPlain(first));
+    const isOfNode = /internal\/deps\/undici|lazyUndici\(\)/.test(String(fetch2)) && arePlain;
+    checked = { fetch: fetch2, first, second, isOfNode };
+  }
+  return checked.isOfNode === true;
+}
+function isPlain(dispatcher) {
+  if (!dispatcher)
+    return true;
+  const field = (name) => {
+    const key = Object.getOwnPropertySymbols(dispatcher).find((s) => s.description === name);
+    return key && Reflect.get(dispatcher, key);
+  };
+  const options = field("options");
+  const factory = field("factory");
+  const hasOwnFactory = factory !== void 0 && !factory.name.startsWith("defaultFactory");
+  const isIntercepted = Reflect.get(dispatcher, "dispatch") !== Object.getPrototypeOf(dispatcher)?.dispatch;
+  const isChanged = Boolean(options?.connect) || hasOwnFactory || isIntercepted;
+  return dispatcher.constructor.name === "Agent" && !isChanged;
+}
+var Pool = class {
+  constructor(module2) {
+    this.module = module2;
+    this.ofAddresses = /* @__PURE__ */ new WeakMap();
+    this.lastUsed = 0;
+    this.lastAwake = moment();
+    const timeout = 1e3 * IDLE_SECONDS;
+    const probes = { keepAlive: true, keepAliveMsecs: 1e3 * SAFE_IDLE_SECONDS };
+    this.agent = new module2.Agent({ ...probes, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
+  }
+  /** An agent keeps connections by name, so each address needs its own. */
+  at(address) {
+    if (!address)
+      return this;
+    const pool = this.ofAddresses.get(address) ?? new Pool(this.module);
+    this.ofAddresses.set(address, pool);
+    return pool;
+  }
+  request(to, outgoing, respond) {
+    const { agent } = this;
+    this.lastUsed = now();
+    this.check();
+    if (outgoing.wantsNewConnection)
+      this.closeIdle();
+    if (!this.watch) {
+      this.watch = setInterval(() => this.check(), 1e3 * WATCH_SECONDS);
+      this.watch.unref?.();
+    }
+    return this.module.request({
+      agent,
+      host: to.hostname.replace(/^\[|\]$/g, ""),
+      port: to.port,
+      lookup: outgoing.address?.lookupIf(outgoing.mayConnect),
+      method: outgoing.method,
+      path: to.pathname + outgoing.path,
+      headers: { ...HEADERS, ...outgoing.headers }
+    }, respond);
+  }
+  closeIdle() {
+    for (const socket of Object.values(this.agent.freeSockets).flat())
+      socket.destroy();
+  }
+  /** A process that was blocked or frozen may have missed the end of its connections. */
+  check() {
+    if (ageOf(this.lastAwake) > SAFE_IDLE_SECONDS)
+      this.closeIdle();
+    this.lastAwake = moment();
+    if (now() - this.lastUsed < IDLE_SECONDS)
+      return;
+    clearInterval(this.watch);
+    this.watch = void 0;
+  }
+};
+var idleSince = /* @__PURE__ */ new WeakMap();
+var pools = /* @__PURE__ */ new Map();
+var targets = /* @__PURE__ */ new Map();
+function poolOf(protocol) {
+  const known = pools.get(protocol);
+  if (known)
+    return known;
+  const keep = (module3) => {
+    const pool = new Pool(module3);
+    pools.set(protocol, pool);
+    return pool;
+  };
+  const module2 = loadModule(`node:${protocol.slice(0, -1)}`);
+  if (!(module2 instanceof Promise))
+    return keep(module2);
+  const loading = module2.then(keep, () => void 0);
+  pools.set(protocol, loading);
+  return loading;
+}
+function targetOf(url) {
+  const target = targets.get(url) ?? new URL(url);
+  if (targets.size >= MAX_TARGETS)
+    targets.clear();
+  targets.set(url, target);
+  return target;
+}
+function startOnNode(url, outgoing, byFetch) {
+  let transfer;
+  let isAborted = false;
+  const begin = async () => {
+    const to = targetOf(url);
+    const found = poolOf(to.protocol);
+    const pool = found instanceof Pool ? found : await found;
+    if (isAborted)
+      throw aborted();
+    transfer = pool ? send(pool.at(outgoing.address), to, outgoing) : byFetch();
+    return transfer.response;
+  };
+  const abort = () => {
+    isAborted = true;
+    transfer?.abort();
+  };
+  return { response: begin(), abort };
+}
+function send(pool, to, outgoing) {
+  let reject;
+  let respond;
+  let failure;
+  let isComplete = () => false;
+  let isOver = false;
+  const began = now();
+  const response = new Promise((...settle) => [respond, reject] = settle);
+  const fail = (error) => {
+    isOver = true;
+    reject(failure ?? (failure = error));
+    request.destroy();
+  };
+  const onError = (cause) => {
+    if (isComplete() || isOver)
+      return;
+    const since = request.socket && idleSince.get(request.socket);
+    const wasIdle2 = began - (since ?? began) > SAFE_IDLE_SECONDS;
+    if (wasIdle2)
+      pool.closeIdle();
+    fail(Object.assign(new TypeError("the request has failed"), { cause, wasIdle: wasIdle2 }));
+  };
+  const request = pool.request(to, outgoing, (message) => {
+    const socket = request.socket ?? {};
+    idleSince.delete(socket);
+    isComplete = () => message.complete;
+    message.on("error", onError);
+    const read = (take) => new Promise((resolve, stop) => {
+      reject = stop;
+      if (failure)
+        return stop(failure);
+      message.setEncoding("utf8");
+      message.on("end", () => {
+        isOver = true;
+        idleSince.set(socket, now());
+        if (!request.writableFinished)
+          request.destroy();
+        resolve();
+      });
+      message.on("data", (text) => {
+        try {
+          if (!isOver)
+            take(text);
+        } catch (error) {
+          fail(error);
+        }
+      });
+    });
+    const get = (name) => message.headers[name.toLowerCase()] ?? null;
+    respond({ status: message.statusCode, headers: { get, has: (n) => get(n) !== null }, read });
+  });
+  request.on("error", onError);
+  request.end(outgoing.body);
+  const abort = () => {
+    if (!isOver)
+      fail(request.socket?.connecting ? unconnected() : aborted());
+  };
+  return { response, abort };
+}
+function unconnected() {
+  const cause = new Error("no connection until the request has timed out, or was cancelled");
+  return Object.assign(aborted(), { cause: Object.assign(cause, { syscall: "connect" }) });
+}
+var aborted = () => new Error("the request has timed out, or was cancelled");
+
+// src/histories.ts
+var POLL_SECONDS = 1;
+var MINORITY_SECONDS = 0.25;
+var NO_HISTORY = { id: "0".repeat(16) };
+function historyIn(refusal) {
+  const id = /the node has history ([0-9a-f]{16})/.exec(refusal)?.[1];
+  return id ? { id } : void 0;
+}
+var Choice = class {
+  /** all returns no nodes if requests go by fetch: an older node allows a page no such header. */
+  constructor(all, closed) {
+    this.all = all;
+    this.closed = closed;
+  }
+  /** The number of nodes beside any one. */
+  get others() {
+    return this.all().length - 1;
+  }
+  /** Returns the history that a request to a node names, unless the node is the only one. */
+  wantedAt(node) {
+    return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : void 0;
+  }
+  /** Takes the history of the only node, whose name may get further addresses. */
+  learnFrom(node) {
+    if (this.wantedAt(node) === void 0)
+      this.own = node.history ?? this.own;
+  }
+  /** Reports whether a node that has just answered would refuse the client's requests. */
+  isStranger(node) {
+    if (!this.own || !node.history || this.wantedAt(node) === void 0)
+      return false;
+    return node.history.id !== this.own.id;
+  }
+  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
+  async accepts(node, signal) {
+    const stated = node.history;
+    if (!stated)
+      return false;
+    const isOwn = () => this.own?.id === stated.id;
+    if (isOwn() || signal.aborted || this.closed.aborted)
+      return isOwn();
+    const poll = this.poll ?? (this.poll = this.askAll(node).then((votes) => {
+      this.poll = void 0;
+      if (!this.closed.aborted)
+        this.conclude(votes);
+    }));
+    await new Promise((resolve) => {
+      const stop = onAbort(signal, resolve);
+      void poll.then(stop).then(resolve);
+    });
+    return isOwn() && !signal.aborted;
+  }
+  askAll(first) {
+    const votes = /* @__PURE__ */ new Map([[first, first.history]]);
+    const [asked, done, limit] = [/* @__PURE__ */ new Set([first]), /* @__PURE__ */ new Set([first]), new AbortController()];
+    return new Promise((resolve) => {
+      const end = () => {
+        clearTimeout(timer);
+        clearTimeout(early);
+        stop();
+        limit.abort();
+        resolve(votes);
+      };
+      const [timer, stop] = [setTimeout(end, 1e3 * POLL_SECONDS), onAbort(this.closed, end)];
+      let isLate = false;
+      const early = setTimeout(() => {
+        isLate = true;
+        step();
+      }, 1e3 * MINORITY_SECONDS);
+      const ask2 = async (node) => {
+        asked.add(node);
+        const own = new AbortController();
+        onAbort(limit.signal, () => own.abort());
+        const problem = await node.probe(own.signal, { history: NO_HISTORY.id });
+        if (limit.signal.aborted)
+          return;
+        if (problem.outcome === "declined" || problem.status === 421)
+          votes.set(node, node.history);
+        done.add(node);
+        step();
+      };
+      const step = () => {
+        const all = this.all();
+        const given = all.map((node) => votes.get(node));
+        const isEnough = isLate && isSettled(this.own ?? NO_HISTORY, given);
+        if (isEnough || all.every((node) => done.has(node)))
+          end();
+        else
+          for (const node of all)
+            if (!asked.has(node))
+              void ask2(node);
+      };
+      step();
+    });
+  }
+  conclude(votes) {
+    const own = this.own ?? NO_HISTORY;
+    const heard = this.all().filter((node) => votes.has(node));
+    const silent = this.all().filter((node) => !votes.has(node));
+    const mayBeOwn = silent.filter((node) => (node.history ?? own).id === own.id);
+    this.own = choose(own, heard.map((node) => votes.get(node)), mayBeOwn.length);
+    if (this.own.id !== own.id)
+      for (const node of silent)
+        node.history ?? (node.history = NO_HISTORY);
+    for (const node of heard)
+      node.isDown = this.isStranger(node);
+  }
+};
+var descends = ({ after, earlier }, id) => Boolean(id) && (after === id || earlier === id);
+var replaces = (history, other) => descends(history, other.id) || descends(history, other.after);
+var isKnown = (vote) => vote !== void 0 && vote.id !== NO_HISTORY.id;
+var count = (votes, { id }) => votes.filter((vote) => vote?.id === id).length;
+function choose(own, votes, silent) {
+  const withAncestors = [own, ...votes].filter((vote) => vote?.after);
+  const stated = votes.filter(isKnown).map((h) => withAncestors.find((w) => w?.id === h.id) ?? h);
+  const trusted = [own, ...stated.filter((history) => count(votes, history) > 1)];
+  const known = stated.filter(({ id }) => !trusted.some((each) => descends(each, id)));
+  const related = known.filter((history) => history.id === own.id || replaces(history, own));
+  const ranked = related.length > 0 ? related : known;
+  const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
+  if (!best)
+    return own;
+  const [most, old] = [count(votes, best), votes.filter((vote) => !vote).length];
+  if (ranked.some((other) => other.id !== best.id && count(votes, other) === most))
+    return own;
+  const hasAncestor = stated.some(({ id }) => descends(best, id));
+  if (own.id === NO_HISTORY.id)
+    return hasAncestor || most >= old ? best : own;
+  return related.length > 0 || most > old + silent ? best : own;
+}
+function isSettled(own, votes) {
+  const candidates = own.id === NO_HISTORY.id ? votes.filter(isKnown) : [own];
+  return candidates.some((history) => 2 * count(votes, history) > votes.length);
+}
+
+// src/machines.ts
+var DEFAULT = "default";
+var MAX_MACHINES = 4096;
+var lastStamp = 0;
+var stamp = () => ++lastStamp;
+var Machine = class {
+  /** path follows /v1. The client's own machine is the one that the client was made for. */
+  constructor(name, path, isOwn) {
+    this.name = name;
+    this.path = path;
+    this.isOwn = isOwn;
+    /** The highest log index of a result in the present history. */
+    this.index = 0;
+    /** Indexes and sessions from before this stamp may be those of a replaced machine. */
+    this.forgottenAt = 0;
+    /** The number of nodes that its stale and bounded reads have left; see Nodes.ofLocalReads. */
+    this.skips = 0;
+    this.learnedAt = 0;
+    this.forgottenIndex = 0;
+    let hash = 2166136261;
+    for (let i = 0; i < name.length; i++)
+      hash = Math.imul(hash ^ name.charCodeAt(i), 16777619);
+    this.place = (hash ^ hash >>> 15) >>> 0;
+  }
+  /** Returns the history of the machine that a response states. */
+  historyIn({ headers }) {
+    const history = headers.get("Raft-Machine-History") ?? (this.name === DEFAULT ? headers.get("Raft-History") : void 0);
+    return history && history !== NO_HISTORY.id ? history : void 0;
+  }
+  /** Returns the history from which a caller's index most likely comes. */
+  historyOf(index) {
+    const isForgotten = index > this.index && index <= this.forgottenIndex;
+    return isForgotten && this.former || this.history;
+  }
+  /** Records the history and the index of an answer, unless the answer is out of date. */
+  note({ sent, history, mayLag }, index = 0) {
+    if (history && history !== this.history) {
+      if (sent < this.learnedAt || mayLag && history === this.former)
+        return;
+      if (this.history)
+        this.forget();
+      else if (sent < this.forgottenAt)
+        return;
+      [this.former, this.history, this.learnedAt] = [this.history, history, stamp()];
+    }
+    const isOfNewHistory = history !== void 0 && this.learnedAt > this.forgottenAt;
+    if (sent > this.forgottenAt || isOfNewHistory)
+      this.index = Math.max(this.index, index);
+  }
+  /** Forgets the machine if a request, with the stamp sent, has not found it. */
+  noteError(sent, { error, status }) {
+    if (error === "no_machine" && status === 404 && sent > this.learnedAt)
+      this.forget();
+  }
+  forget() {
+    this.forgottenIndex = this.index || this.forgottenIndex;
+    [this.index, this.forgottenAt] = [0, stamp()];
+  }
+};
+var Machines = class {
+  constructor(name, path) {
+    /** The one that was used last is the last. */
+    this.recent = /* @__PURE__ */ new Map();
+    this.own = new Machine(name ?? DEFAULT, path, true);
+  }
+  /** Returns the machine of a name, or throws a TypeError. */
+  get(name) {
+    if (checkedMachine(name) === this.own.name)
+      return this.own;
+    const machine = this.recent.get(name) ?? new Machine(name, name === DEFAULT ? "" : `/machines/${name}`, false);
+    this.recent.delete(name);
+    this.recent.set(name, machine);
+    trim(this.recent, MAX_MACHINES);
+    return machine;
+  }
+};
+function checkedMachine(name) {
+  if (typeof name === "string" && /^[a-z][a-z0-9_-]{0,62}$/.test(name))
+    return name;
+  const got = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : typeof name;
+  throw new TypeError(`the name of a machine must have 1 to 63 lower-case letters, digits, - or _, and begin with a letter, got ${got}`);
+}
+function trim(all, most) {
+  if (all.size <= most)
+    return;
+  for (const oldest of all.keys()) {
+    all.delete(oldest);
+    if (all.size <= most)
+      return;
+  }
+}
+
+// src/hosts.ts
+var MAX_ADDRESSES = 64;
+var MAX_HOSTS = 1024;
+var FRESH_SECONDS = 10;
+var MIN_FRESH_SECONDS = 1;
+var Address = class {
+  /** found is undefined until the first lookup of the name has succeeded. */
+  constructor(host3, found) {
+    this.host = host3;
+    this.found = found;
+    /**
+     * Is the option lookup of a socket. So a request keeps its name for TLS, for the header Host, and
+     * for a program that has given node:http a proxy, which may ask for another name or for none.
+     */
+    this.lookup = (name, options, callback) => {
+      if (name !== this.host.name)
+        return void dns().then((d) => d.lookup(name, options, callback));
+      const answer2 = (error) => afterCallbacks(() => {
+        const { found } = this;
+        if (!found)
+          callback(error);
+        else if (options.all)
+          callback(null, [found]);
+        else
+          callback(null, found.address, found.family);
+      });
+      if (this.found)
+        answer2();
+      else
+        this.host.resolve().then(answer2, answer2);
+    };
+  }
+  /** Returns a lookup that fails unless a condition holds at its end. */
+  lookupIf(holds) {
+    if (!holds)
+      return this.lookup;
+    return (name, options, callback) => this.lookup(name, options, (error, found, family) => {
+      if (error || holds())
+        return callback(error, found, family);
+      const syscall = "getaddrinfo";
+      callback(Object.assign(new Error(`${name} has several addresses`), { syscall }));
+    });
+  }
+};
+var Host = class {
+  constructor(name) {
+    this.name = name;
+    /** In the order in which they have appeared. The array is replaced, never changed. */
+    this.addresses = [new Address(this, void 0)];
+    // Both are infinite until the name has addresses.
+    this.endedAt = Infinity;
+    this.refreshAt = Infinity;
+  }
+  /** Whether a lookup runs, or the first one is yet to come. */
+  get mayChange() {
+    return this.lookup !== void 0 || this.endedAt === Infinity;
+  }
+  /** Brings the next lookup forward, as the name may have moved. */
+  doubt() {
+    this.refreshAt = this.endedAt + MIN_FRESH_SECONDS;
+  }
+  /** Begins a lookup in the background, if one is due. */
+  refresh() {
+    if (!this.lookup && now() >= this.refreshAt)
+      this.resolve().catch(() => void 0);
+  }
+  /** Is doubt and refresh for a name that fetch resolves: no request waits for its first lookup. */
+  recheck() {
+    this.doubt();
+    if (this.endedAt === Infinity)
+      this.resolve().catch(() => void 0);
+    else
+      this.refresh();
+  }
+  /** Returns the lookup that runs, or begins one. */
+  resolve() {
+    return this.lookup ?? (this.lookup = this.run());
+  }
+  async run() {
+    try {
+      this.keep(await addressesOf(this.name));
+    } finally {
+      this.lookup = void 0;
+      if (this.addresses[0]?.found) {
+        this.endedAt = now();
+        this.refreshAt = this.endedAt + FRESH_SECONDS;
+      }
+    }
+  }
+  /** Name servers rotate their answers, which must not move a client. */
+  keep(answer2) {
+    const [first] = this.addresses;
+    if (first)
+      first.found ?? (first.found = answer2[0]);
+    const added = new Map(answer2.map((found) => [found.address, found]));
+    const kept = this.addresses.filter(({ found }) => found && added.delete(found.address));
+    if (added.size === 0 && kept.length === this.addresses.length)
+      return;
+    const others = [...added.values()].map((found) => new Address(this, found));
+    this.addresses = [...kept, ...others].slice(0, MAX_ADDRESSES);
+  }
+};
+var hosts = /* @__PURE__ */ new Map();
+function hostOf(url) {
+  const { hostname } = new URL(url);
+  if (/^\[|^[\d.]+$/.test(hostname))
+    return void 0;
+  const host3 = hosts.get(hostname) ?? new Host(hostname);
+  hosts.set(hostname, host3);
+  trim(hosts, MAX_HOSTS);
+  return host3;
+}
+var dns = async () => loadModule("node:dns");
+async function addressesOf(name) {
+  const module2 = await dns();
+  const options = { all: true, hints: isWindows() ? 0 : module2.ADDRCONFIG };
+  return new Promise((resolve, reject) => {
+    module2.lookup(name, options, (error, found, family = 4) => {
+      const all = typeof found === "string" ? [{ address: found, family }] : found ?? [];
+      if (!error && all.length > 0)
+        return resolve(all);
+      const syscall = "getaddrinfo";
+      reject(error ?? Object.assign(new Error(`${name} has no address`), { syscall }));
+    });
+  });
+}
+
+// src/steering.ts
+var MAX_URLS = 1024;
+var NAME_HEADER = "Tidelock-Name";
+var fetched = /* @__PURE__ */ new Map();
+var origins = /* @__PURE__ */ new Map();
+var channel;
+var subscribing;
+var secret = "";
+function watch(url) {
+  if (!isNode || origins.has(url) || !/^https?:/i.test(url))
+    return subscribing;
+  const { origin } = new URL(url);
+  origins.set(url, origin);
+  if (!fetched.has(origin))
+    fetched.set(origin, false);
+  trim(origins, MAX_URLS);
+  trim(fetched, MAX_URLS);
+  if (secret)
+    return subscribing;
+  secret = randomId();
+  const module2 = loadModule("node:diagnostics_channel");
+  if (!(module2 instanceof Promise))
+    return void subscribe(module2);
+  const end = () => subscribing = void 0;
+  return subscribing = module2.then(subscribe).then(end, end);
+}
+var isFetched = (url) => fetched.get(origins.get(url) ?? "") === true;
+function steer(url, { found }) {
+  if (!found)
+    return [url, {}];
+  const to = new URL(url);
+  const headers = { [NAME_HEADER]: `${secret}/${to.host}` };
+  to.hostname = found.family === 6 ? `[${found.address}]` : found.address;
+  return [to.href, headers];
+}
+function subscribe(module2) {
+  channel = module2.channel("undici:request:create");
+  channel.subscribe(({ request }) => {
+    noteOrigin(String(request.origin));
+    restoreName(request);
+  });
+}
+function noteOrigin(origin) {
+  if (fetched.get(origin) !== false)
+    return;
+  fetched.set(origin, true);
+  hostOf(origin)?.recheck();
+}
+function restoreName(request) {
+  const [, marked] = String(request.headers).split(`${secret}/`);
+  const [host3, name] = /^([^\s,:]+)(?::\d+)?/.exec(marked ?? "") ?? [];
+  if (host3 && name)
+    [request.host, request.servername] = [host3, name];
+}
+
+// src/http.ts
+var RedirectError = class extends Error {
+};
+function start(url, request, fetcher) {
+  const byFetch = () => startByFetch(url, request, fetcher);
+  return isOnNode(fetcher) ? startOnNode(url, request, byFetch) : byFetch();
+}
+var isOnNode = (fetcher) => !fetcher && isFetchOfNode();
+function replyOf(url, { status, headers, read }, hear) {
+  if (status === 0 || status >= 300 && status < 400) {
+    throw new RedirectError("the answer is a redirect, which the client does not follow");
+  }
+  const lines = async (take) => {
+    let rest = "";
+    await read((text2) => {
+      hear();
+      const parts = text2.split("\n");
+      parts[0] = rest + parts[0];
+      rest = parts.pop() ?? "";
+      if (parts.length > 0)
+        take(parts);
+    });
+    return rest;
+  };
+  const text = async () => {
+    let all = "";
+    const rest = await lines((some) => all += `${some.join("\n")}
+`);
+    return all + rest;
+  };
+  return { url, status, headers, lines, text };
+}
+function startByFetch(url, request, fetcher) {
+  const { method, path, body, address } = request;
+  const limit = new AbortController();
+  let reader;
+  let isRead = false;
+  const send2 = async () => {
+    const watching = watch(url);
+    if (watching)
+      await watching;
+    const [to, further] = address ? steer(url, address) : [url, {}];
+    const headers = { ...request.headers, ...further };
+    if (request.wantsNewConnection && isFetched(url))
+      headers.Connection = "close";
+    const init = { method, body, headers, redirect: "manual", signal: limit.signal };
+    const response = await (fetcher ?? fetch)(to + path, init);
+    const read = async (take) => {
+      reader = response.body?.getReader();
+      for (const decoder = new TextDecoder(); !isRead; ) {
+        const chunk = await reader?.read();
+        if (limit.signal.aborted)
+          throw new Error("the request has timed out, or was cancelled");
+        if (chunk?.value)
+          take(decoder.decode(chunk.value, { stream: true }));
+        else
+          isRead = true;
+      }
+    };
+    return { status: response.status, headers: response.headers, read };
+  };
+  const abort = () => {
+    if (isRead)
+      return;
+    limit.abort();
+    void reader?.cancel().catch(() => void 0);
+  };
+  return { response: send2(), abort };
+}
+
 // src/values.ts
 var MAX_DEPTH = 32;
 function encodeArgs(args) {
@@ -231,300 +975,6 @@ for (const [name, type] of Object.entries({ TidelockError, Refused, Unknown })) 
   });
 }
 
-// src/platform.ts
-var host = globalThis;
-var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
-var isWindows = () => host.process?.platform === "win32";
-function loadModule(name) {
-  const module2 = host.process?.getBuiltinModule?.(name);
-  return module2 ?? import(
-    /* webpackIgnore: true */
-    /* @vite-ignore */
-    name
-  ).then((loaded) => loaded.default);
-}
-var now = () => performance.now() / 1e3;
-var moment = () => ({ time: now(), date: Date.now() });
-var ageOf = ({ time, date }) => Math.max(now() - time, (Date.now() - date) / 1e3);
-var MAX_TIMER_MS = 2 ** 31 - 1;
-var delayOf = (seconds) => Math.min(Math.ceil(1e3 * seconds), MAX_TIMER_MS);
-var afterCallbacks = globalThis.setImmediate?.bind(globalThis) ?? ((run) => void Promise.resolve().then(run));
-function randomId() {
-  const words = new Uint32Array(4);
-  if (typeof crypto !== "undefined")
-    return crypto.getRandomValues(words).join("-");
-  return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`;
-}
-var isUnreached = (error) => error?.cause?.syscall === "connect";
-var wasIdle = (error) => error?.wasIdle === true;
-function isUnsent(error) {
-  const cause = error?.cause;
-  const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
-  const isConnecting = isUnreached(error) || cause?.syscall === "getaddrinfo";
-  return isConnecting || codes.test(String(cause?.code));
-}
-function sleep(seconds, signals) {
-  return new Promise((resolve) => {
-    const end = () => {
-      clearTimeout(timer);
-      for (const stop of stops)
-        stop();
-      resolve();
-    };
-    const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : delayOf(seconds));
-    const stops = signals.map((signal) => onAbort(signal, end));
-  });
-}
-var listeners = /* @__PURE__ */ new WeakMap();
-function onAbort(signal, listener) {
-  if (!signal)
-    return () => void 0;
-  const all = listeners.get(signal) ?? /* @__PURE__ */ new Set();
-  if (!listeners.has(signal)) {
-    listeners.set(signal, all);
-    signal.addEventListener("abort", () => all.forEach((each) => each()));
-  }
-  all.add(listener);
-  return () => all.delete(listener);
-}
-function isOfOtherAuthority(cause) {
-  const codes = /^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED_CERT|^CERT_SIGNATURE_FAILURE$/;
-  return codes.test(String(cause?.code));
-}
-function isHandshakeFault(error) {
-  const fault = error?.cause ?? error;
-  const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
-  const isPlain2 = fault?.code === "EPROTO" && /wrong version number/.test(String(fault.message));
-  return isPlain2 || codes.test(String(fault?.code));
-}
-
-// src/histories.ts
-var POLL_SECONDS = 1;
-var MINORITY_SECONDS = 0.25;
-var NO_HISTORY = { id: "0".repeat(16) };
-function historyIn(refusal) {
-  const id = /the node has history ([0-9a-f]{16})/.exec(refusal)?.[1];
-  return id ? { id } : void 0;
-}
-var Choice = class {
-  /** all returns no nodes if requests go by fetch: an older node allows a page no such header. */
-  constructor(all, closed) {
-    this.all = all;
-    this.closed = closed;
-  }
-  /** The number of nodes beside any one. */
-  get others() {
-    return this.all().length - 1;
-  }
-  /** Returns the history that a request to a node names, unless the node is the only one. */
-  wantedAt(node) {
-    return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : void 0;
-  }
-  /** Takes the history of the only node, whose name may get further addresses. */
-  learnFrom(node) {
-    if (this.wantedAt(node) === void 0)
-      this.own = node.history ?? this.own;
-  }
-  /** Reports whether a node that has just answered would refuse the client's requests. */
-  isStranger(node) {
-    if (!this.own || !node.history || this.wantedAt(node) === void 0)
-      return false;
-    return node.history.id !== this.own.id;
-  }
-  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
-  async accepts(node, signal) {
-    const stated = node.history;
-    if (!stated)
-      return false;
-    const isOwn = () => this.own?.id === stated.id;
-    if (isOwn() || signal.aborted || this.closed.aborted)
-      return isOwn();
-    const poll = this.poll ?? (this.poll = this.askAll(node).then((votes) => {
-      this.poll = void 0;
-      if (!this.closed.aborted)
-        this.conclude(votes);
-    }));
-    await new Promise((resolve) => {
-      const stop = onAbort(signal, resolve);
-      void poll.then(stop).then(resolve);
-    });
-    return isOwn() && !signal.aborted;
-  }
-  askAll(first) {
-    const votes = /* @__PURE__ */ new Map([[first, first.history]]);
-    const [asked, done, limit] = [/* @__PURE__ */ new Set([first]), /* @__PURE__ */ new Set([first]), new AbortController()];
-    return new Promise((resolve) => {
-      const end = () => {
-        clearTimeout(timer);
-        clearTimeout(early);
-        stop();
-        limit.abort();
-        resolve(votes);
-      };
-      const [timer, stop] = [setTimeout(end, 1e3 * POLL_SECONDS), onAbort(this.closed, end)];
-      let isLate = false;
-      const early = setTimeout(() => {
-        isLate = true;
-        step();
-      }, 1e3 * MINORITY_SECONDS);
-      const ask2 = async (node) => {
-        asked.add(node);
-        const own = new AbortController();
-        onAbort(limit.signal, () => own.abort());
-        const problem = await node.probe(own.signal, NO_HISTORY.id);
-        if (limit.signal.aborted)
-          return;
-        if (problem.outcome === "declined" || problem.status === 421)
-          votes.set(node, node.history);
-        done.add(node);
-        step();
-      };
-      const step = () => {
-        const all = this.all();
-        const given = all.map((node) => votes.get(node));
-        const isEnough = isLate && isSettled(this.own ?? NO_HISTORY, given);
-        if (isEnough || all.every((node) => done.has(node)))
-          end();
-        else
-          for (const node of all)
-            if (!asked.has(node))
-              void ask2(node);
-      };
-      step();
-    });
-  }
-  conclude(votes) {
-    const own = this.own ?? NO_HISTORY;
-    const heard = this.all().filter((node) => votes.has(node));
-    const silent = this.all().filter((node) => !votes.has(node));
-    const mayBeOwn = silent.filter((node) => (node.history ?? own).id === own.id);
-    this.own = choose(own, heard.map((node) => votes.get(node)), mayBeOwn.length);
-    if (this.own.id !== own.id)
-      for (const node of silent)
-        node.history ?? (node.history = NO_HISTORY);
-    for (const node of heard)
-      node.isDown = this.isStranger(node);
-  }
-};
-var descends = ({ after, earlier }, id) => Boolean(id) && (after === id || earlier === id);
-var replaces = (history, other) => descends(history, other.id) || descends(history, other.after);
-var isKnown = (vote) => vote !== void 0 && vote.id !== NO_HISTORY.id;
-var count = (votes, { id }) => votes.filter((vote) => vote?.id === id).length;
-function choose(own, votes, silent) {
-  const withAncestors = [own, ...votes].filter((vote) => vote?.after);
-  const stated = votes.filter(isKnown).map((h) => withAncestors.find((w) => w?.id === h.id) ?? h);
-  const trusted = [own, ...stated.filter((history) => count(votes, history) > 1)];
-  const known = stated.filter(({ id }) => !trusted.some((each) => descends(each, id)));
-  const related = known.filter((history) => history.id === own.id || replaces(history, own));
-  const ranked = related.length > 0 ? related : known;
-  const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
-  if (!best)
-    return own;
-  const [most, old] = [count(votes, best), votes.filter((vote) => !vote).length];
-  if (ranked.some((other) => other.id !== best.id && count(votes, other) === most))
-    return own;
-  const hasAncestor = stated.some(({ id }) => descends(best, id));
-  if (own.id === NO_HISTORY.id)
-    return hasAncestor || most >= old ? best : own;
-  return related.length > 0 || most > old + silent ? best : own;
-}
-function isSettled(own, votes) {
-  const candidates = own.id === NO_HISTORY.id ? votes.filter(isKnown) : [own];
-  return candidates.some((history) => 2 * count(votes, history) > votes.length);
-}
-
-// src/machines.ts
-var DEFAULT = "default";
-var MAX_MACHINES = 4096;
-var lastStamp = 0;
-var stamp = () => ++lastStamp;
-var Machine = class {
-  /** path follows /v1. The client's own machine is the one that the client was made for. */
-  constructor(name, path, isOwn) {
-    this.name = name;
-    this.path = path;
-    this.isOwn = isOwn;
-    /** The highest log index of a result in the present history. */
-    this.index = 0;
-    /** Indexes and sessions from before this stamp may be those of a replaced machine. */
-    this.forgottenAt = 0;
-    /** The number of nodes that its stale and bounded reads have left; see Nodes.ofLocalReads. */
-    this.skips = 0;
-    this.learnedAt = 0;
-    this.forgottenIndex = 0;
-    let hash = 2166136261;
-    for (let i = 0; i < name.length; i++)
-      hash = Math.imul(hash ^ name.charCodeAt(i), 16777619);
-    this.place = (hash ^ hash >>> 15) >>> 0;
-  }
-  /** Returns the history of the machine that a response states. */
-  historyIn({ headers }) {
-    const history = headers.get("Raft-Machine-History") ?? (this.name === DEFAULT ? headers.get("Raft-History") : void 0);
-    return history && history !== NO_HISTORY.id ? history : void 0;
-  }
-  /** Returns the history from which a caller's index most likely comes. */
-  historyOf(index) {
-    const isForgotten = index > this.index && index <= this.forgottenIndex;
-    return isForgotten && this.former || this.history;
-  }
-  /** Records the history and the index of an answer, unless the answer is out of date. */
-  note({ sent, history, mayLag }, index = 0) {
-    if (history && history !== this.history) {
-      if (sent < this.learnedAt || mayLag && history === this.former)
-        return;
-      if (this.history)
-        this.forget();
-      else if (sent < this.forgottenAt)
-        return;
-      [this.former, this.history, this.learnedAt] = [this.history, history, stamp()];
-    }
-    const isOfNewHistory = history !== void 0 && this.learnedAt > this.forgottenAt;
-    if (sent > this.forgottenAt || isOfNewHistory)
-      this.index = Math.max(this.index, index);
-  }
-  /** Forgets the machine if a request, with the stamp sent, has not found it. */
-  noteError(sent, { error, status }) {
-    if (error === "no_machine" && status === 404 && sent > this.learnedAt)
-      this.forget();
-  }
-  forget() {
-    this.forgottenIndex = this.index || this.forgottenIndex;
-    [this.index, this.forgottenAt] = [0, stamp()];
-  }
-};
-var Machines = class {
-  constructor(name, path) {
-    /** The one that was used last is the last. */
-    this.recent = /* @__PURE__ */ new Map();
-    this.own = new Machine(name ?? DEFAULT, path, true);
-  }
-  /** Returns the machine of a name, or throws a TypeError. */
-  get(name) {
-    if (checkedMachine(name) === this.own.name)
-      return this.own;
-    const machine = this.recent.get(name) ?? new Machine(name, name === DEFAULT ? "" : `/machines/${name}`, false);
-    this.recent.delete(name);
-    this.recent.set(name, machine);
-    trim(this.recent, MAX_MACHINES);
-    return machine;
-  }
-};
-function checkedMachine(name) {
-  if (typeof name === "string" && /^[a-z][a-z0-9_-]{0,62}$/.test(name))
-    return name;
-  const got = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : typeof name;
-  throw new TypeError(`the name of a machine must have 1 to 63 lower-case letters, digits, - or _, and begin with a letter, got ${got}`);
-}
-function trim(all, most) {
-  if (all.size <= most)
-    return;
-  for (const oldest of all.keys()) {
-    all.delete(oldest);
-    if (all.size <= most)
-      return;
-  }
-}
-
 // src/sessions.ts
 var OWN_KEY = "tidelock:";
 var SESSION_KEY = `${OWN_KEY}session:`;
@@ -601,7 +1051,8 @@ function ticketIn(key) {
 // src/users.ts
 var RENEWED_CLAIMS = ["iat", "exp", "nbf", "jti"];
 var STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-function userOf(token) {
+var MAX_TOKENS = 4096;
+var userOf = remembered((token) => {
   if (/^tl\..*\./.test(token))
     return token.slice(0, token.lastIndexOf(".") + 1);
   const [, claims, ...rest] = token.split(".");
@@ -613,11 +1064,24 @@ function userOf(token) {
   } catch {
     return token;
   }
-}
-function loginOf(token) {
+});
+var loginOf = remembered((token) => {
   if (!hasClaims(token))
     return userOf(token);
-  return JSON.stringify([...claimsOf(token)].filter(([name]) => !RENEWED_CLAIMS.includes(name)));
+  const lasting = [...claimsOf(token)].filter(([name]) => !RENEWED_CLAIMS.includes(name));
+  return `jwt ${JSON.stringify(lasting)}`;
+});
+function remembered(parse2) {
+  const known = /* @__PURE__ */ new Map();
+  return (token) => {
+    let result = known.get(token);
+    if (result !== void 0)
+      return result;
+    if (known.size >= MAX_TOKENS)
+      known.clear();
+    known.set(token, result = parse2(token));
+    return result;
+  };
 }
 var hasClaims = (token) => userOf(token).startsWith("jwt ");
 function valuesOf(token, names) {
@@ -797,6 +1261,12 @@ var Problem = class {
     this.isBlocked = false;
     /** A node or a proxy has answered 401. */
     this.rejectsToken = false;
+    /** The call was not sent, because another call with its token was answered with 401. */
+    this.isOfOtherCall = false;
+    /** A proxy has answered with a redirect. */
+    this.isRedirect = false;
+    /** The call has shared a request, and can be repeated at once in a request of its own token. */
+    this.isOfSharing = false;
     /** The token function has neither returned nor thrown in time. */
     this.isTokenLate = false;
     /** The request can be repeated at once, at another node that has answered. */
@@ -823,7 +1293,7 @@ var Problem = class {
   }
   /** Whether the next attempt has another form, node or connection, and can follow at once. */
   get isDetour() {
-    return this.lacksRoute || this.hasMoved || this.wasIdle;
+    return this.lacksRoute || this.hasMoved || this.wasIdle || this.isOfSharing;
   }
   /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
   get isOversize() {
@@ -839,13 +1309,14 @@ var Problem = class {
     return Math.max(this.retryAfter, backoff * this.jitter);
   }
 };
-var isProgress = (answer2) => !(answer2 instanceof Problem && (answer2.isTransient || answer2.isEarly));
+var isProgress = (answer2) => !(answer2 instanceof Problem && (answer2.isTransient || answer2.isEarly || answer2.rejectsToken));
 function lost(url, error) {
   const cause = error?.cause ?? error;
   const remedy = isOfOtherAuthority(cause) ? "; set NODE_EXTRA_CA_CERTS to the node's CA certificate, ca.pem" : "";
   const message = `${url}: ${String(cause)}${remedy}`;
   const problem = new Problem("no_answer", message, outcomeOfLoss(error));
   problem.wasIdle = wasIdle(error);
+  problem.isRedirect = error instanceof RedirectError;
   if (isHandshakeFault(error))
     problem.wrongUrl = url;
   return problem;
@@ -1074,11 +1545,11 @@ function checkedSeconds(name, given) {
 // src/lanes.ts
 var MAX_BATCH_CALLS = 1024;
 var MAX_BATCH_LENGTH = 320 << 10;
-var CALL_LENGTH = 100;
 var EAGER_FLIGHTS = 2;
 var MAX_BATCH_FLIGHTS = 16;
 var FEW_WAITS = 64;
 var MERGE_FACTOR = 8;
+var CALL_LENGTH = 100;
 var SLOW_SECONDS = 0.05;
 var Attempt = class {
   // V8 would allocate an object literal in the old generation, where it keeps its dead call alive.
@@ -1098,21 +1569,25 @@ var Attempt = class {
 };
 var Flight = class {
   /** after is the number of the command that its first must follow, in their session; 0: none. */
-  constructor(attempts, token, after = 0) {
+  constructor(lane, attempts, token, length, after) {
+    this.lane = lane;
     this.attempts = attempts;
     this.token = token;
+    this.length = length;
     this.after = after;
     this.began = now();
-    this.limit = new AbortController();
-    /** The caller of an attempt has left, so the response may go on after all have their answers. */
-    this.isAbandoned = false;
     /** The time of the last answer to a call of this flight, or of an earlier one of its lane. */
     this.answeredAt = 0;
+    /** Its request. */
+    this.trip = void 0;
     for (const attempt of attempts)
       attempt.flight = this;
   }
   get unanswered() {
     return this.attempts.filter((attempt) => !attempt.isAnswered);
+  }
+  get isAnswered() {
+    return this.attempts.every((attempt) => attempt.isAnswered);
   }
 };
 function extendDeadline(attempt, { answeredAt }) {
@@ -1141,15 +1616,25 @@ var Batch = class {
     this.most = most;
     return true;
   }
-  flight(after = 0) {
+  flight(lane, after = 0) {
     const first = this.attempts[0];
-    return first && new Flight(this.attempts, first.token, after);
+    return first && new Flight(lane, this.attempts, first.token, this.length, after);
+  }
+};
+var Road = class {
+  constructor(name) {
+    this.name = name;
+    /** By token, or for commands by user. */
+    this.lanes = /* @__PURE__ */ new Map();
+    /** The lanes that have got attempts since a request has last looked for company there. */
+    this.due = /* @__PURE__ */ new Set();
   }
 };
 var Lane = class {
   /** Its flights count for the account, which is by default the name of its machine. */
-  constructor(name, machine, account = machine.name) {
-    this.name = name;
+  constructor(road, key, machine, account = machine.name) {
+    this.road = road;
+    this.key = key;
     this.machine = machine;
     this.account = account;
     this.flights = /* @__PURE__ */ new Set();
@@ -1161,6 +1646,11 @@ var Lane = class {
     this.isDueLate = false;
     /** The time of the last answer to a call that its queue has waited for. */
     this.answeredAt = 0;
+  }
+  /** Undoes take. */
+  putBack(flight) {
+    for (const attempt of flight.attempts)
+      attempt.flight = void 0;
   }
   /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
   hasSlot() {
@@ -1181,6 +1671,9 @@ var Queue = class extends Lane {
   get isEmpty() {
     return this.queue.length === 0;
   }
+  get attempts() {
+    return this.queue;
+  }
   add(attempt) {
     this.queue.push(attempt);
   }
@@ -1193,12 +1686,16 @@ var Queue = class extends Lane {
       taken++;
     }
     this.queue.splice(0, taken);
-    return batch.flight();
+    return batch.flight(this);
+  }
+  putBack(flight) {
+    super.putBack(flight);
+    this.queue.unshift(...flight.attempts);
   }
 };
 var Singles = class extends Queue {
-  constructor(name, machine, isWaiting, account) {
-    super(name, machine, account);
+  constructor(road, machine, isWaiting, account) {
+    super(road, "", machine, account);
     this.isWaiting = isWaiting;
     this.isSingle = true;
   }
@@ -1232,7 +1729,7 @@ var Waits = class extends Queue {
       for (const attempt of rest)
         [attempt.flight, attempt.queuedAt] = [void 0, now()];
       flight.attempts = [];
-      flight.limit.abort();
+      flight.trip?.limit.abort();
       this.flights.delete(flight);
     }
   }
@@ -1255,6 +1752,9 @@ var Sequence = class extends Lane {
   }
   get isEmpty() {
     return this.calls.size === 0;
+  }
+  get attempts() {
+    return this.calls.values();
   }
   /** A further attempt of a command keeps its place. */
   add(attempt) {
@@ -1306,7 +1806,7 @@ var Sequence = class extends Lane {
         break;
       session ?? (session = own);
     }
-    return batch.flight(before?.ticket?.seq);
+    return batch.flight(this, before?.ticket?.seq);
   }
 };
 var mayFollow = (session, before) => session !== void 0 && session.isOrdered && session === before.ticket?.session;
@@ -1652,371 +2152,12 @@ var WaitClaim = class {
   }
 };
 
-// src/hosts.ts
-var MAX_ADDRESSES = 64;
-var MAX_HOSTS = 1024;
-var FRESH_SECONDS = 10;
-var MIN_FRESH_SECONDS = 1;
-var Address = class {
-  /** found is undefined until the first lookup of the name has succeeded. */
-  constructor(host3, found) {
-    this.host = host3;
-    this.found = found;
-    /**
-     * Is the option lookup of a socket. So a request keeps its name for TLS, for the header Host, and
-     * for a program that has given node:http a proxy, which may ask for another name or for none.
-     */
-    this.lookup = (name, options, callback) => {
-      if (name !== this.host.name)
-        return void dns().then((d) => d.lookup(name, options, callback));
-      const answer2 = (error) => afterCallbacks(() => {
-        const { found } = this;
-        if (!found)
-          callback(error);
-        else if (options.all)
-          callback(null, [found]);
-        else
-          callback(null, found.address, found.family);
-      });
-      if (this.found)
-        answer2();
-      else
-        this.host.resolve().then(answer2, answer2);
-    };
-  }
-  /** Returns a lookup that fails unless a condition holds at its end. */
-  lookupIf(holds) {
-    if (!holds)
-      return this.lookup;
-    return (name, options, callback) => this.lookup(name, options, (error, found, family) => {
-      if (error || holds())
-        return callback(error, found, family);
-      const syscall = "getaddrinfo";
-      callback(Object.assign(new Error(`${name} has several addresses`), { syscall }));
-    });
-  }
-};
-var Host = class {
-  constructor(name) {
-    this.name = name;
-    /** In the order in which they have appeared. The array is replaced, never changed. */
-    this.addresses = [new Address(this, void 0)];
-    // Both are infinite until the name has addresses.
-    this.endedAt = Infinity;
-    this.refreshAt = Infinity;
-  }
-  /** Whether a lookup runs, or the first one is yet to come. */
-  get mayChange() {
-    return this.lookup !== void 0 || this.endedAt === Infinity;
-  }
-  /** Brings the next lookup forward, as the name may have moved. */
-  doubt() {
-    this.refreshAt = this.endedAt + MIN_FRESH_SECONDS;
-  }
-  /** Begins a lookup in the background, if one is due. */
-  refresh() {
-    if (!this.lookup && now() >= this.refreshAt)
-      this.resolve().catch(() => void 0);
-  }
-  /** Returns the lookup that runs, or begins one. */
-  resolve() {
-    return this.lookup ?? (this.lookup = this.run());
-  }
-  async run() {
-    try {
-      this.keep(await addressesOf(this.name));
-    } finally {
-      this.lookup = void 0;
-      if (this.addresses[0]?.found) {
-        this.endedAt = now();
-        this.refreshAt = this.endedAt + FRESH_SECONDS;
-      }
-    }
-  }
-  /** Name servers rotate their answers, which must not move a client. */
-  keep(answer2) {
-    const [first] = this.addresses;
-    if (first)
-      first.found ?? (first.found = answer2[0]);
-    const added = new Map(answer2.map((found) => [found.address, found]));
-    const kept = this.addresses.filter(({ found }) => found && added.delete(found.address));
-    if (added.size === 0 && kept.length === this.addresses.length)
-      return;
-    const others = [...added.values()].map((found) => new Address(this, found));
-    this.addresses = [...kept, ...others].slice(0, MAX_ADDRESSES);
-  }
-};
-var hosts = /* @__PURE__ */ new Map();
-function hostOf(url) {
-  const { hostname } = new URL(url);
-  if (/^\[|^[\d.]+$/.test(hostname))
-    return void 0;
-  const host3 = hosts.get(hostname) ?? new Host(hostname);
-  hosts.set(hostname, host3);
-  trim(hosts, MAX_HOSTS);
-  return host3;
-}
-var dns = async () => loadModule("node:dns");
-async function addressesOf(name) {
-  const module2 = await dns();
-  const options = { all: true, hints: isWindows() ? 0 : module2.ADDRCONFIG };
-  return new Promise((resolve, reject) => {
-    module2.lookup(name, options, (error, found, family = 4) => {
-      const all = typeof found === "string" ? [{ address: found, family }] : found ?? [];
-      if (!error && all.length > 0)
-        return resolve(all);
-      const syscall = "getaddrinfo";
-      reject(error ?? Object.assign(new Error(`${name} has no address`), { syscall }));
-    });
-  });
-}
-
-// src/node-http.ts
-var IDLE_SECONDS = 110;
-var SAFE_IDLE_SECONDS = 4;
-var WATCH_SECONDS = 1;
-var MAX_IDLE_SOCKETS = 64;
-var MAX_TARGETS = 1024;
-var HEADERS = { "Content-Type": "text/plain;charset=UTF-8", "User-Agent": "tidelock" };
-var host2 = globalThis;
-var FETCH_DISPATCHER = Symbol.for("undici.globalDispatcher.1");
-var checked = { fetch: void 0, dispatcher: void 0, isOfNode: false };
-function isFetchOfNode() {
-  const { fetch: fetch2, [FETCH_DISPATCHER]: dispatcher } = host2;
-  if (fetch2 !== checked.fetch || dispatcher !== checked.dispatcher) {
-    const isOfNode = /internal\/deps\/undici|lazyUndici\(\)/.test(String(fetch2));
-    checked = { fetch: fetch2, dispatcher, isOfNode: isOfNode && (!dispatcher || isPlain(dispatcher)) };
-  }
-  return checked.isOfNode;
-}
-function isPlain(dispatcher) {
-  const key = Object.getOwnPropertySymbols(dispatcher).find((s) => s.description === "options");
-  const options = key && dispatcher[key];
-  return dispatcher.constructor.name === "Agent" && !options?.connect;
-}
-var Pool = class {
-  constructor(module2) {
-    this.module = module2;
-    this.ofAddresses = /* @__PURE__ */ new WeakMap();
-    this.lastUsed = 0;
-    this.lastAwake = moment();
-    const timeout = 1e3 * IDLE_SECONDS;
-    const probes = { keepAlive: true, keepAliveMsecs: 1e3 * SAFE_IDLE_SECONDS };
-    this.agent = new module2.Agent({ ...probes, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
-  }
-  /** An agent keeps connections by name, so each address needs its own. */
-  at(address) {
-    if (!address)
-      return this;
-    const pool = this.ofAddresses.get(address) ?? new Pool(this.module);
-    this.ofAddresses.set(address, pool);
-    return pool;
-  }
-  request(to, outgoing, respond) {
-    const { agent } = this;
-    this.lastUsed = now();
-    this.check();
-    if (!this.watch) {
-      this.watch = setInterval(() => this.check(), 1e3 * WATCH_SECONDS);
-      this.watch.unref?.();
-    }
-    return this.module.request({
-      agent,
-      host: to.hostname.replace(/^\[|\]$/g, ""),
-      port: to.port,
-      lookup: outgoing.address?.lookupIf(outgoing.mayConnect),
-      method: outgoing.method,
-      path: to.pathname + outgoing.path,
-      headers: { ...HEADERS, ...outgoing.headers }
-    }, respond);
-  }
-  closeIdle() {
-    for (const socket of Object.values(this.agent.freeSockets).flat())
-      socket.destroy();
-  }
-  /** A process that was blocked or frozen may have missed the end of its connections. */
-  check() {
-    if (ageOf(this.lastAwake) > SAFE_IDLE_SECONDS)
-      this.closeIdle();
-    this.lastAwake = moment();
-    if (now() - this.lastUsed < IDLE_SECONDS)
-      return;
-    clearInterval(this.watch);
-    this.watch = void 0;
-  }
-};
-var idleSince = /* @__PURE__ */ new WeakMap();
-var pools = /* @__PURE__ */ new Map();
-var targets = /* @__PURE__ */ new Map();
-function poolOf(protocol) {
-  const known = pools.get(protocol);
-  if (known)
-    return known;
-  const keep = (module3) => {
-    const pool = new Pool(module3);
-    pools.set(protocol, pool);
-    return pool;
-  };
-  const module2 = loadModule(`node:${protocol.slice(0, -1)}`);
-  if (!(module2 instanceof Promise))
-    return keep(module2);
-  const loading = module2.then(keep, () => void 0);
-  pools.set(protocol, loading);
-  return loading;
-}
-function targetOf(url) {
-  const target = targets.get(url) ?? new URL(url);
-  if (targets.size >= MAX_TARGETS)
-    targets.clear();
-  targets.set(url, target);
-  return target;
-}
-function startOnNode(url, outgoing, byFetch) {
-  let transfer;
-  let isAborted = false;
-  const begin = async () => {
-    const to = targetOf(url);
-    const found = poolOf(to.protocol);
-    const pool = found instanceof Pool ? found : await found;
-    if (isAborted)
-      throw aborted();
-    transfer = pool ? send(pool.at(outgoing.address), to, outgoing) : byFetch();
-    return transfer.response;
-  };
-  const abort = () => {
-    isAborted = true;
-    transfer?.abort();
-  };
-  return { response: begin(), abort };
-}
-function send(pool, to, outgoing) {
-  let reject;
-  let respond;
-  let failure;
-  let isComplete = () => false;
-  let isOver = false;
-  const began = now();
-  const response = new Promise((...settle) => [respond, reject] = settle);
-  const fail = (error) => {
-    isOver = true;
-    reject(failure ?? (failure = error));
-    request.destroy();
-  };
-  const onError = (cause) => {
-    if (isComplete() || isOver)
-      return;
-    const since = request.socket && idleSince.get(request.socket);
-    const wasIdle2 = began - (since ?? began) > SAFE_IDLE_SECONDS;
-    if (wasIdle2)
-      pool.closeIdle();
-    fail(Object.assign(new TypeError("the request has failed"), { cause, wasIdle: wasIdle2 }));
-  };
-  const request = pool.request(to, outgoing, (message) => {
-    const socket = request.socket ?? {};
-    idleSince.delete(socket);
-    isComplete = () => message.complete;
-    message.on("error", onError);
-    const read = (take) => new Promise((resolve, stop) => {
-      reject = stop;
-      if (failure)
-        return stop(failure);
-      message.setEncoding("utf8");
-      message.on("end", () => {
-        isOver = true;
-        idleSince.set(socket, now());
-        resolve();
-      });
-      message.on("data", (text) => {
-        try {
-          if (!isOver)
-            take(text);
-        } catch (error) {
-          fail(error);
-        }
-      });
-    });
-    const get = (name) => message.headers[name.toLowerCase()] ?? null;
-    respond({ status: message.statusCode, headers: { get, has: (n) => get(n) !== null }, read });
-  });
-  request.on("error", onError);
-  request.end(outgoing.body);
-  const abort = () => {
-    if (!isOver)
-      fail(request.socket?.connecting ? unconnected() : aborted());
-  };
-  return { response, abort };
-}
-function unconnected() {
-  const cause = new Error("no connection until the request has timed out, or was cancelled");
-  return Object.assign(aborted(), { cause: Object.assign(cause, { syscall: "connect" }) });
-}
-var aborted = () => new Error("the request has timed out, or was cancelled");
-
-// src/http.ts
-function start(url, request, fetcher) {
-  const byFetch = () => startByFetch(url, request, fetcher);
-  return isOnNode(fetcher) ? startOnNode(url, request, byFetch) : byFetch();
-}
-var isOnNode = (fetcher) => !fetcher && isFetchOfNode();
-function replyOf(url, { status, headers, read }, hear) {
-  if (status === 0 || status >= 300 && status < 400) {
-    throw new Error("the answer is a redirect, which the client does not follow");
-  }
-  const lines = async (take) => {
-    let rest = "";
-    await read((text2) => {
-      hear();
-      const parts = text2.split("\n");
-      parts[0] = rest + parts[0];
-      rest = parts.pop() ?? "";
-      if (parts.length > 0)
-        take(parts);
-    });
-    return rest;
-  };
-  const text = async () => {
-    let all = "";
-    const rest = await lines((some) => all += `${some.join("\n")}
-`);
-    return all + rest;
-  };
-  return { url, status, headers, lines, text };
-}
-function startByFetch(url, request, fetcher) {
-  const { method, path, body, headers } = request;
-  const limit = new AbortController();
-  let reader;
-  let isRead = false;
-  const send2 = async () => {
-    const init = { method, body, headers, redirect: "manual", signal: limit.signal };
-    const response = await (fetcher ?? fetch)(url + path, init);
-    const read = async (take) => {
-      reader = response.body?.getReader();
-      for (const decoder = new TextDecoder(); !isRead; ) {
-        const chunk = await reader?.read();
-        if (limit.signal.aborted)
-          throw new Error("the request has timed out, or was cancelled");
-        if (chunk?.value)
-          take(decoder.decode(chunk.value, { stream: true }));
-        else
-          isRead = true;
-      }
-    };
-    return { status: response.status, headers: response.headers, read };
-  };
-  const abort = () => {
-    if (isRead)
-      return;
-    limit.abort();
-    void reader?.cancel().catch(() => void 0);
-  };
-  return { response: send2(), abort };
-}
-
 // src/search.ts
 var SILENT_SECONDS = 0.2;
 var HEARD_SECONDS = 1.5;
 var HEAD_START = 0.25;
+var LOSS_SECONDS = 1;
+var SLOW_LINK_FACTOR = 8;
 var Search = class {
   /** found is called with the first node that answers. */
   constructor(node, all, model, found) {
@@ -2066,7 +2207,11 @@ var Search = class {
     this.asked.add(node);
     const request = { ...this.model, method: "POST", path: "/batch", body: "", history: void 0 };
     this.limit ?? (this.limit = new AbortController());
-    const problem = await node.transfer(request, this.limit.signal, problemOf);
+    const [{ signal }, began] = [this.limit, now()];
+    const problem = await node.transfer(request, signal, problemOf);
+    if (node !== this.node && this.node.uploads.areUnderWay) {
+      await sleep(LOSS_SECONDS + SLOW_LINK_FACTOR * (now() - began), [signal]);
+    }
     const isOfNode = problem.outcome === "declined" && !node.isStranger;
     if (this.hasEnded || !isOfNode || problem.isTransient || problem.wrongUrl !== void 0)
       return;
@@ -2165,11 +2310,76 @@ var Leaders = class {
   }
 };
 
+// src/uploads.ts
+var LARGE_LENGTH = 8 << 10;
+var MIN_RATE = 2 << 10;
+var MAX_ASK_SECONDS = 2;
+var Uploads = class {
+  /** ask sends a small request, and resolves to whether the node has answered. */
+  constructor(ask2) {
+    this.ask = ask2;
+    this.all = /* @__PURE__ */ new Set();
+    /** The sum over the large requests. */
+    this.length = 0;
+  }
+  get areUnderWay() {
+    return this.length > 0;
+  }
+  /**
+   * Watches a request that may be slow, and whose node may be quiet for some seconds, until it is
+   * removed. goOn is called whenever the request is most likely still on its way.
+   */
+  add(length, seconds, goOn) {
+    const isLarge = length >= LARGE_LENGTH;
+    const isBehindOthers = length > 0 && this.areUnderWay;
+    if (!isLarge && !isBehindOthers)
+      return void 0;
+    const upload = { length: isLarge ? length : 0, began: now(), goOn };
+    this.all.add(upload);
+    this.length += upload.length;
+    if (!this.asking)
+      void this.keepAsking((this.asking = new AbortController()).signal, seconds);
+    return upload;
+  }
+  remove(upload, isAnswered) {
+    if (!this.all.delete(upload) || upload.length === 0)
+      return;
+    if (isAnswered)
+      this.hear();
+    this.length -= upload.length;
+    if (this.areUnderWay)
+      return;
+    this.asking?.abort();
+    this.asking = void 0;
+  }
+  hear() {
+    this.dropOverdue();
+    for (const upload of this.all)
+      upload.goOn();
+  }
+  /** Stops watching the requests that even the slowest link would have carried by now. */
+  dropOverdue() {
+    const earliest = now() - this.length / MIN_RATE;
+    for (const upload of this.all)
+      if (upload.began < earliest)
+        this.remove(upload, false);
+  }
+  async keepAsking(signal, seconds) {
+    while (!signal.aborted) {
+      await sleep(Math.min(seconds / 3, MAX_ASK_SECONDS), [signal]);
+      if (await this.ask(signal, seconds))
+        this.hear();
+    }
+  }
+};
+
 // src/nodes.ts
 var OLD_SECONDS = 60;
 var RECHECK_SECONDS = 1;
 var PROBE_SECONDS = 2;
 var SHARED_SECONDS = 60;
+var ALONE_SECONDS = 600;
+var LEADERLESS_ERRORS = ["unavailable", "timeout"];
 var Node = class {
   /**
    * id is unique in the client, and url ends with /v1. address is undefined if the URL has no name,
@@ -2190,6 +2400,12 @@ var Node = class {
     this.unreachedAt = -Infinity;
     /** It has failed to answer, and has not answered a probe since. */
     this.isDown = false;
+    /** Its last answer to a batch has said that it takes those of several users in one request. */
+    this.hasBatches = false;
+    /** See Outgoing. */
+    this.wantsNewConnection = false;
+    this.uploads = new Uploads(async (signal, seconds) => !(await this.probe(signal, { seconds })).isSilence);
+    this.aloneUntil = 0;
     this.sharedUntil = 0;
     this.recheckAt = 0;
     this.unnamedUntil = 0;
@@ -2211,6 +2427,10 @@ var Node = class {
   /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
   get takesHistory() {
     return this.history !== void 0 || isOnNode(this.fetcher);
+  }
+  /** Whether its requests are known to use the network. The option fetch may do anything. */
+  get isOnLink() {
+    return !this.fetcher || isFetched(this.url);
   }
   /** Returns the URL of a machine's path, and the address, for a message. */
   describe(path) {
@@ -2245,6 +2465,13 @@ var Node = class {
   markUnnamed() {
     this.unnamedUntil = now() + OLD_SECONDS;
   }
+  /** Whether the batches of several users may share a request. */
+  get mayShare() {
+    return this.hasBatches && now() >= this.aloneUntil;
+  }
+  markAlone() {
+    this.aloneUntil = now() + ALONE_SECONDS;
+  }
   markDown() {
     if (!this.isDown)
       this.recheckAt = now() + RECHECK_SECONDS;
@@ -2274,10 +2501,10 @@ var Node = class {
     return isOfNode || !(await this.probe(signal)).isSilence;
   }
   /** Sends an empty batch, which a node refuses by itself. */
-  probe(signal, history) {
+  probe(signal, changes) {
     const [headers, seconds] = [headersFor("", PROBE_SECONDS), PROBE_SECONDS];
     const request = { method: "POST", machine: "", path: "/batch", body: "", headers, seconds };
-    return this.transfer({ ...request, history }, signal, problemOf);
+    return this.transfer({ ...request, ...changes }, signal, problemOf);
   }
   /**
    * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
@@ -2362,29 +2589,37 @@ var Node = class {
     if (signal.aborted)
       return lost(this.describe(machine), "the request was cancelled");
     const headers = history ? { ...request.headers, "Raft-History": history } : request.headers;
-    const { address } = this;
-    const outgoing = { method, path: machine + path, body, headers, address, mayConnect };
+    const { address, wantsNewConnection } = this;
+    if (body)
+      this.wantsNewConnection = false;
+    const outgoing = { method, path: machine + path, body, headers, address, mayConnect, wantsNewConnection };
     const { response, abort } = start(request.url ?? this.url, outgoing, this.fetcher);
-    let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
-    const hear = () => {
+    const quiet = Math.min(firstSeconds, seconds);
+    let timer = setTimeout(abort, delayOf(quiet));
+    const hear = (next = seconds) => {
       clearTimeout(timer);
-      timer = setTimeout(abort, delayOf(seconds));
+      timer = setTimeout(abort, delayOf(next));
     };
+    const upload = this.uploads.add(body?.length ?? 0, quiet, () => hear(quiet));
     if (signal.aborted)
       abort();
     else
       signal.addEventListener("abort", abort);
     try {
       const incoming = await response;
-      if (firstSeconds < seconds)
-        hear();
+      if (upload)
+        this.uploads.remove(upload, incoming.status < 500);
+      hear();
       this.learn(incoming);
       const got = await read(replyOf(this.describe(machine), incoming, hear));
-      if (got instanceof Problem && got.status === 421)
+      if (!(got instanceof Problem))
+        return got;
+      if (got.status === 421)
         this.history ?? (this.history = historyIn(got.message));
-      if (got instanceof Problem && got.wrongUrl !== void 0)
+      if (got.wrongUrl !== void 0)
         this.wrongAt = now();
-      return got;
+      const mayLackName = address && !headers.Authorization && !isOnNode(this.fetcher);
+      return got.status === 401 && mayLackName ? got.with({ status: 0 }) : got;
     } catch (error) {
       const problem = lost(this.describe(machine), error);
       if (problem.wrongUrl !== void 0) {
@@ -2399,6 +2634,8 @@ var Node = class {
       return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
       abort();
+      if (upload)
+        this.uploads.remove(upload, false);
       clearTimeout(timer);
       signal.removeEventListener("abort", abort);
     }
@@ -2417,6 +2654,7 @@ var Node = class {
   }
 };
 var NO_ADDRESSES = [void 0];
+var behindName = ([first, ...others]) => others.length > 0 ? [void 0, ...others, first] : NO_ADDRESSES;
 var Nodes = class {
   constructor(urls, fetcher, closed) {
     this.fetcher = fetcher;
@@ -2495,6 +2733,10 @@ var Nodes = class {
   leave(node, machine, problem, isOfLocalRead = false) {
     if (problem.wasIdle)
       return;
+    if (LEADERLESS_ERRORS.includes(problem.error))
+      node.wantsNewConnection = true;
+    if (problem.wrongUrl === void 0 && problem.error !== "busy")
+      this.spread(node);
     this.leaders.leave(node, machine, problem);
     node.address?.host.doubt();
     const isDown = (problem.isSilence || problem.error === "other_history") && this.all.length > 1;
@@ -2509,6 +2751,14 @@ var Nodes = class {
     for (let n = this.all.length; n > 0 && this.of(machine) === node; n--)
       machine.place++;
   }
+  /** Lets the addresses of a name stand in for the node that fetch has chosen. */
+  spread({ url, address }) {
+    const endpoint = this.endpoints.find((each) => each.url === url);
+    if (!endpoint || address || !isFetched(url))
+      return;
+    endpoint.failedHost ?? (endpoint.failedHost = hostOf(url));
+    endpoint.failedHost?.recheck();
+  }
   advance(node) {
     const { all } = this;
     if (node !== this.current)
@@ -2522,14 +2772,15 @@ var Nodes = class {
     for (const endpoint of this.endpoints) {
       if (mayChoose && endpoint.host === void 0)
         endpoint.host = hostOf(endpoint.url) ?? null;
-      const addresses = mayChoose && endpoint.host ? endpoint.host.addresses : NO_ADDRESSES;
+      const host3 = mayChoose ? endpoint.host : endpoint.failedHost;
+      const addresses = host3?.addresses ?? NO_ADDRESSES;
       if (addresses !== endpoint.addresses)
-        this.setAddresses(endpoint, addresses);
+        this.setAddresses(endpoint, addresses, mayChoose);
     }
   }
-  setAddresses(endpoint, addresses) {
+  setAddresses(endpoint, addresses, mayChoose) {
     const { url, nodes: old } = endpoint;
-    const nodes = addresses.map((address) => old.find((node) => node.address === address) ?? new Node(++this.lastId, url, address, this.fetcher, this.newSearch, this.choice));
+    const nodes = (mayChoose ? addresses : behindName(addresses)).map((address) => old.find((node) => node.address === address) ?? new Node(++this.lastId, url, address, this.fetcher, this.newSearch, this.choice));
     Object.assign(endpoint, { addresses, nodes });
     this.nodes = this.endpoints.flatMap((each) => each.nodes);
     if (old.includes(this.current) && !nodes.includes(this.current)) {
@@ -2582,6 +2833,7 @@ function headersFor(token, attempt, reading = {}) {
 
 // src/wire.ts
 var MANAGED = { PUT: "created", GET: "id", DELETE: "dropped" };
+var PASSING_STATUSES = [408, 421, 429, 502, 503, 504];
 var Call = class {
   constructor(machine, kind, name, args, reading) {
     this.machine = machine;
@@ -2597,6 +2849,10 @@ var Call = class {
     this.timesEarly = 0;
     /** The most calls that may be in its request. */
     this.maxBatch = Infinity;
+    /** A request that it has shared with other users has failed, so it shares no other. */
+    this.isAlone = false;
+    /** Its last request was answered with 401. */
+    this.wasRejected = false;
     this.head = `{"${kind}":${quote(checkedName(name))},"args":`;
     this.history = reading?.at_least ? machine.historyOf(reading.at_least) : void 0;
   }
@@ -2670,26 +2926,46 @@ var Exchange = class {
     const answer2 = await this.node.send(request, this.signal, (reply) => reply.text());
     return typeof answer2 === "string";
   }
-  /** Delivers answers as they arrive. The calls agree in session, history and isLocal. */
-  batch(calls, follows, deliver) {
-    const session = calls.find((call) => call.ticket)?.ticket?.session;
-    const lines = calls.map((call) => call.line());
-    if (session) {
-      const after = session.isOrdered ? follows : void 0;
-      lines.unshift(JSON.stringify({ session: session.name, done: session.done, after }));
-    }
+  /** Delivers answers as they arrive. The calls agree in history and isLocal. */
+  batch(part, deliver) {
+    const { calls } = part;
     const wait = calls[0]?.kind === "await" ? Math.max(...calls.map((call) => call.wait)) : 0;
-    const request = this.request("/batch", lines.join("\n"), wait);
-    const { history, isLocal } = calls[0];
+    const request = this.request("/batch", linesOf(part, false), wait);
+    return this.sendCalls(request, calls[0], deliver, async (reply) => ofBatch(await problemOf(reply)).with({ calls: calls.length }));
+  }
+  /**
+   * Is batch for the parts of several users, by an exchange without a token. A refusal of the whole
+   * request concerns no user, so it becomes a problem with isOfSharing.
+   */
+  async batches(parts, deliver) {
+    const request = this.request("/batches", parts.map((part) => linesOf(part, true)).join("\n"));
+    let [isRefused, isCrowded] = [false, false];
+    const first = parts[0]?.calls[0];
+    const got = await this.sendCalls(request, first, deliver, async (reply) => {
+      const problem = await problemOf(reply);
+      isRefused = !PASSING_STATUSES.includes(reply.status);
+      isCrowded = reply.status === 429 || problem.error === "busy";
+      return ofBatch(problem);
+    });
+    if (got?.isRedirect)
+      isRefused = true;
+    if (isRefused)
+      this.node.markAlone();
+    if (!got || !(isRefused || isCrowded))
+      return got;
+    return new Problem("no_answer", got.message, got.outcome).with({ isOfSharing: true });
+  }
+  /** Sends lines of calls that are like one call. refuse reads a response that has no answers. */
+  sendCalls(request, { history, isLocal }, deliver, refuse) {
     if (history && this.node.takesHistory)
       request.headers["Raft-Machine-History"] = history;
     return this.send(request, isLocal, async (reply) => {
       const isBatch = reply.headers.get("Content-Type")?.startsWith("application/x-ndjson");
-      if (reply.status !== 200 || !isBatch) {
-        return ofBatch(await problemOf(reply)).with({ calls: calls.length });
-      }
-      await reply.lines((lines2) => {
-        for (const text of lines2.filter(Boolean)) {
+      if (reply.status !== 200 || !isBatch)
+        return refuse(reply);
+      this.node.hasBatches = reply.headers.get("Raft-Batches") === "1";
+      await reply.lines((lines) => {
+        for (const text of lines.filter(Boolean)) {
           const line = decode(text);
           if ("error" in line)
             deliver(line.call, problemIn(line));
@@ -2760,6 +3036,18 @@ var Exchange = class {
     return { method: "POST", machine, path, body, headers, seconds: this.attempt + 1 + wait };
   }
 };
+var quoteToken = remembered(quote);
+function linesOf({ token, calls, after }, isShared) {
+  const session = calls.find((call) => call.ticket)?.ticket?.session;
+  const head = isShared ? [`"token":${quoteToken(token)}`] : [];
+  if (session)
+    head.push(`"session":${quote(session.name)},"done":${session.done}`);
+  if (session?.isOrdered)
+    head.push(`"after":${after}`);
+  const lines = calls.map((call) => call.line()).join("\n");
+  return head.length > 0 ? `{${head.join(",")}}
+${lines}` : lines;
+}
 
 // src/calls.ts
 var MAX_ARGS_BYTES = 15 << 20;
@@ -2767,6 +3055,7 @@ var MAX_WAIT_SECONDS = 3600;
 var HASTY_SECONDS = 0.25;
 var MAX_BLOCKS = 2;
 var MAX_EXPIRIES = 5;
+var FRESH_TOKEN_SECONDS = 1;
 var CALL_OPTIONS = ["timeout", "key", "wait", "signal"];
 var Calls = class {
   constructor(settings, dispatcher, tokens, closed, starts, claim) {
@@ -2920,6 +3209,7 @@ var Calls = class {
   async repeat(call, limit, whole = call, held) {
     let retries;
     let kept;
+    let offeredAt = 0;
     this.dispatcher.begin(call);
     try {
       for (; ; ) {
@@ -2930,6 +3220,8 @@ var Calls = class {
         if (token instanceof Promise)
           token = await limit.race(token) ?? withoutToken(limit);
         const offered = token;
+        if (kept === void 0)
+          offeredAt = now();
         if (typeof token === "string") {
           token = whole.caller.admit(token, mayApplyTwice(whole), this.tokens.identities);
         }
@@ -2948,8 +3240,8 @@ var Calls = class {
         const problem = noteAttempt(call, got);
         if (got.rejectsToken && typeof token === "string" && token !== offered)
           continue;
-        const mayRenew = this.tokens.mayDifferFrom(offered);
         retries ?? (retries = new Retries(this.dispatcher.nodes, limit.began));
+        const mayRenew = this.tokens.mayDifferFrom(offered) && retries.mayRenew(problem, offered, offeredAt);
         const pause = limit.isReached ? void 0 : retries.pauseAfter(call, problem, mayRenew);
         if (pause === void 0 || pause > 0 && now() + pause > limit.deadline) {
           noteLastAttempt(call, problem);
@@ -2996,7 +3288,18 @@ var Retries = class {
     this.expiries = 0;
     /** The addresses that have taken no connection since the last pause. */
     this.skipped = 0;
-    this.hasRenewed = false;
+  }
+  /**
+   * Reports whether a problem calls for a new token. Any number of tokens may expire while the call
+   * waits, but it ends if the same token is rejected twice, or two fresh ones in a row.
+   */
+  mayRenew(problem, token, offeredAt) {
+    if (problem.status !== 401 || problem.isDetour)
+      return false;
+    const before = this.rejected;
+    const wasFresh = !problem.isOfOtherCall && now() - offeredAt < FRESH_TOKEN_SECONDS;
+    this.rejected = { token, wasFresh };
+    return !before || token !== before.token && !(wasFresh && before.wasFresh);
   }
   /** Returns the seconds until the next attempt, or undefined if that would be in vain. */
   pauseAfter(call, problem, mayRenew) {
@@ -3017,10 +3320,8 @@ var Retries = class {
       if (!call.ticket)
         return void 0;
     }
-    if (problem.status === 401 && mayRenew && !this.hasRenewed) {
-      this.hasRenewed = true;
+    if (mayRenew)
       return 0;
-    }
     if (this.skipped < problem.otherAddresses) {
       this.skipped++;
       return 0;
@@ -3039,7 +3340,8 @@ var Retries = class {
     }
     this.last = problem;
     this.skipped = 0;
-    return problem.pause(this.failures++);
+    const hasOthers = problem.error === "unavailable" && this.failures < this.nodes.all.length - 1;
+    return (hasOthers ? problem.with({ retryAfter: 0 }) : problem).pause(this.failures++);
   }
 };
 function withoutToken(limit) {
@@ -3076,6 +3378,99 @@ function shrink(call, problem) {
   else
     return false;
   return true;
+}
+
+// src/owners.ts
+var MAX_SESSIONS = 4096;
+var CLOSE_SECONDS = 1;
+var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 && !call.ticket;
+var Owners = class {
+  constructor(nodes) {
+    this.nodes = nodes;
+    /** The one that was used last is the last. */
+    this.all = /* @__PURE__ */ new Map();
+    this.sessionFor = (machine, token, commands) => {
+      const owner = this.all.get(nameOf2(machine, token));
+      const node = this.nodes.leaders.of(machine);
+      return owner && hasRoom(owner, node, machine, commands) ? owner.session : void 0;
+    };
+  }
+  get size() {
+    return this.all.size;
+  }
+  /** Gives a ticket to each command that needs one. Reports false if no open session has room. */
+  number(flight, node) {
+    const { lane: { machine }, token, attempts, after } = flight;
+    const calls = flight.unanswered.filter(needsTicket).map(({ call }) => call);
+    if (calls.length === 0)
+      return true;
+    const owner = this.use(machine, token, node);
+    if (!owner.session || !(after || hasRoom(owner, node, machine, attempts.length)))
+      return false;
+    owner.node = node;
+    owner.session.number(calls, token);
+    return true;
+  }
+  /** Opens a session for the token of an exchange, or waits for the one that is being opened. */
+  open(exchange) {
+    const owner = this.use(exchange.machine, exchange.token, exchange.node);
+    return owner.opening ?? (owner.opening = open(owner, exchange));
+  }
+  /** Leaves the sessions of a machine that may have been replaced. */
+  forget(machine, isGone) {
+    for (const [name, owner] of this.all) {
+      if (owner.machine.name !== machine.name)
+        continue;
+      owner.session?.doubt();
+      if (isGone)
+        this.all.delete(name);
+    }
+  }
+  /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
+  async close() {
+    const owners = [...this.all.values()];
+    this.all.clear();
+    const { signal } = new AbortController();
+    const { leaders } = this.nodes;
+    const end = now() + CLOSE_SECONDS;
+    for (const { node, machine, session } of owners) {
+      if (!session?.isUnneeded || !this.nodes.all.includes(node))
+        continue;
+      const exchange = new Exchange(node, machine, session.token, CLOSE_SECONDS, signal, leaders);
+      if (!await exchange.closeSession(session) || now() > end)
+        return;
+    }
+  }
+  use(machine, token, node) {
+    const name = nameOf2(machine, token);
+    const owner = this.all.get(name) ?? { node, machine };
+    this.all.delete(name);
+    this.all.set(name, owner);
+    trim(this.all, MAX_SESSIONS);
+    return owner;
+  }
+};
+function nameOf2(machine, token) {
+  const login = hasClaims(token) ? loginOf(token) : token;
+  return machine.isOwn ? login : `${machine.path}/ ${login}`;
+}
+function hasRoom(owner, node, machine, commands) {
+  const { session } = owner;
+  if (!session || session.stamp < machine.forgottenAt)
+    return false;
+  const isPeer = node.history !== void 0 && node.history.id === owner.node.history?.id;
+  return (node === owner.node || isPeer) && session.hasRoom(commands, isPeer);
+}
+async function open(owner, exchange) {
+  const old = owner.session;
+  owner.session = void 0;
+  const opened = await exchange.openSession(old?.isUnneeded ? old : void 0);
+  owner.opening = void 0;
+  if (opened instanceof Problem)
+    return opened;
+  opened.touch(exchange.token);
+  [owner.session, owner.node] = [opened, exchange.node];
+  return void 0;
 }
 
 // src/slots.ts
@@ -3174,9 +3569,103 @@ var Slots = class {
   }
 };
 
+// src/trips.ts
+var MAX_SHARED_BYTES = 64 << 10;
+var MAX_PART_BYTES = 8 << 10;
+var MAX_PARTS = 64;
+var HEAD_BYTES = 120;
+var MAX_UTF8_BYTES = 3;
+var Trip = class {
+  constructor(node, first) {
+    this.node = node;
+    this.first = first;
+    this.flights = [];
+    this.limit = new AbortController();
+    /** The caller of an attempt has left, so the response may go on after all have their answers. */
+    this.isAbandoned = false;
+    this.bytes = 0;
+    this.add(first);
+  }
+  get isShared() {
+    return this.flights.length > 1;
+  }
+  /** Whether any further flight that may share would fit. */
+  get hasRoom() {
+    return this.flights.length < MAX_PARTS && this.bytes + MAX_PART_BYTES <= MAX_SHARED_BYTES;
+  }
+  add(flight) {
+    flight.trip = this;
+    flight.lane.flights.add(flight);
+    this.flights.push(flight);
+    this.bytes += bytesOf2(flight);
+  }
+};
+var mayShare = (flight) => flight.token !== "" && bytesOf2(flight) <= MAX_PART_BYTES && !flight.attempts.some(({ call }) => call.isAlone);
+function bytesOf2({ token, length, attempts }) {
+  const ascii = CALL_LENGTH * attempts.length;
+  return HEAD_BYTES + token.length + ascii + MAX_UTF8_BYTES * (length - ascii);
+}
+function answer(attempt, got) {
+  attempt.isAnswered = true;
+  attempt.resolve(got);
+  const trip = attempt.flight?.trip;
+  if (trip?.isAbandoned && trip.flights.every((flight) => flight.isAnswered))
+    trip.limit.abort();
+}
+
+// src/window.ts
+var LARGE_LENGTH2 = 32 << 10;
+var WINDOW_SECONDS = 1;
+var MAX_GROWTH = 4;
+var SendWindow = class {
+  /** pump is called for a waiting lane when there is room. */
+  constructor(pump) {
+    this.pump = pump;
+    this.length = LARGE_LENGTH2;
+    this.used = 0;
+    this.flights = /* @__PURE__ */ new Set();
+    this.waiting = /* @__PURE__ */ new Set();
+    this.answeredAt = 0;
+  }
+  /** Reports whether a flight may begin. If not, its lane waits. */
+  admit(flight) {
+    if (flight.length < LARGE_LENGTH2 || flight.lane.isWaiting)
+      return true;
+    const hasWaited = flight.attempts[0]?.call.wasRejected;
+    if (this.used >= this.length && !hasWaited) {
+      this.waiting.add(flight.lane);
+      return false;
+    }
+    this.flights.add(flight);
+    this.used += flight.length;
+    return true;
+  }
+  /** Ends a flight. If it has had an answer, its time shows the speed of the link. */
+  release(flight) {
+    if (!this.flights.delete(flight))
+      return;
+    if (flight.answeredAt > 0) {
+      this.answeredAt = now();
+      const factor = Math.min(WINDOW_SECONDS / (now() - flight.began), MAX_GROWTH);
+      this.length = Math.max(factor * this.used, factor < 1 ? LARGE_LENGTH2 : this.length);
+    }
+    this.used -= flight.length;
+    for (const lane of this.waiting) {
+      if (this.used >= this.length)
+        return;
+      this.updateAnsweredAt(lane);
+      this.waiting.delete(lane);
+      this.pump(lane);
+    }
+  }
+  /** Updates answeredAt of a lane from the flights that it waits for. */
+  updateAnsweredAt(lane) {
+    if (this.waiting.has(lane))
+      lane.answeredAt = Math.max(lane.answeredAt, this.answeredAt);
+  }
+};
+
 // src/dispatch.ts
-var MAX_SESSIONS = 4096;
-var CLOSE_SECONDS = 1;
 var MIN_ATTEMPT_SECONDS = 1;
 var Dispatcher = class {
   constructor(settings, nodes) {
@@ -3185,17 +3674,13 @@ var Dispatcher = class {
     this.senders = new Senders();
     /** Those of the client's own machine, and of the others that have commands. */
     this.entrances = /* @__PURE__ */ new Map();
+    /** By the name of their road. */
     this.lanes = /* @__PURE__ */ new Map();
     this.slots = new Slots((lane) => this.pump(lane));
-    /** The one that was used last is the last. */
-    this.owners = /* @__PURE__ */ new Map();
-    /** Saves ownerName from parsing a token for each command. */
-    this.parsed = { token: "", login: "" };
-    this.sessionFor = (machine, token, commands) => {
-      const owner = this.owners.get(this.ownerName(machine, token));
-      const node = this.nodes.leaders.of(machine);
-      return owner && hasRoom(owner, node, machine, commands) ? owner.session : void 0;
-    };
+    this.window = new SendWindow((lane) => this.pump(lane));
+    /** The lanes of scheduleLate. */
+    this.late = [];
+    this.owners = new Owners(nodes);
   }
   /** Returns the URL of the node for the next command of a machine. */
   urlOf(machine) {
@@ -3225,13 +3710,7 @@ var Dispatcher = class {
   }
   /** Leaves the sessions of a machine that may have been replaced, and its index if it is. */
   forget(machine, isGone) {
-    for (const [key, owner] of this.owners) {
-      if (owner.machine.name !== machine.name)
-        continue;
-      owner.session?.doubt();
-      if (isGone)
-        this.owners.delete(key);
-    }
+    this.owners.forget(machine, isGone);
     if (isGone)
       machine.forget();
   }
@@ -3250,20 +3729,9 @@ var Dispatcher = class {
         answer(attempt, problem);
     });
   }
-  /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
-  async close() {
-    const owners = [...this.owners.values()];
-    this.owners.clear();
-    const { signal } = new AbortController();
-    const { leaders } = this.nodes;
-    const end = now() + CLOSE_SECONDS;
-    for (const { node, machine, session } of owners) {
-      if (!session?.isUnneeded || !this.nodes.all.includes(node))
-        continue;
-      const exchange = new Exchange(node, machine, session.token, CLOSE_SECONDS, signal, leaders);
-      if (!await exchange.closeSession(session) || now() > end)
-        return;
-    }
+  /** Closes the sessions, after all calls have ended. */
+  close() {
+    return this.owners.close();
   }
   nodeFor(call, machine = call.machine) {
     if (call.isLocal)
@@ -3275,20 +3743,25 @@ var Dispatcher = class {
     if (attempt.isAnswered)
       return;
     const { call: { machine, isLocal }, flight, limit } = attempt;
-    const node = flight?.node ?? this.nodeFor(attempt.call);
+    const node = flight?.trip?.node ?? this.nodeFor(attempt.call);
     const problem = limit.problem(outcomeOfLeaving(attempt.isSent), node.describe(machine.path));
-    if (flight)
-      flight.isAbandoned = true;
+    if (flight?.trip)
+      flight.trip.isAbandoned = true;
     if (flight && limit.isTimedOut)
       this.nodes.leave(node, machine, problem, isLocal);
     answer(attempt, problem);
   }
   /** A node gets only half of the time that its callers have left, if there is another. */
-  secondsFor(node, { attempts }) {
+  secondsFor({ node, flights }) {
     const { attempt } = this.settings;
     if (!this.nodes.hasOthers(node))
       return attempt;
-    const left = attempts.reduce((last, { limit }) => Math.max(last, limit.deadline), 0) - now();
+    let last = 0;
+    for (const { attempts } of flights) {
+      for (const { limit } of attempts)
+        last = Math.max(last, limit.deadline);
+    }
+    const left = last - now();
     if (left <= MIN_ATTEMPT_SECONDS)
       return attempt;
     return Math.min(attempt, Math.max(left / 2, MIN_ATTEMPT_SECONDS));
@@ -3299,6 +3772,7 @@ var Dispatcher = class {
     if (!lane || attempt.isAnswered)
       return;
     this.slots.updateAnsweredAt(lane);
+    this.window.updateAnsweredAt(lane);
     extendDeadline(attempt, flight ?? lane);
   }
   entranceOf({ machine }) {
@@ -3319,34 +3793,46 @@ var Dispatcher = class {
   }
   /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
   enter(attempt, user) {
-    const { call, token } = attempt;
+    const node = this.nodeFor(attempt.call);
+    const lane = attempt.lane = this.laneFor(attempt, user, node);
+    attempt.queuedAt = now();
+    lane.add(attempt);
+    const seeksCompany = this.senders.areSeveral && !lane.isSingle && !lane.isWaiting;
+    if (seeksCompany)
+      lane.road.due.add(lane);
+    if (seeksCompany && node.hasBatches)
+      this.scheduleLate(lane);
+    else
+      this.schedule(lane);
+  }
+  laneFor({ call, token }, user, node) {
     const { machine } = call;
-    let lane;
     if (call.kind === "manage") {
-      lane = this.laneOf(machine, "manage", (name) => new Singles(name, machine, false, ""));
-    } else if (!call.ticket && this.nodeFor(call).isOld) {
+      return this.laneOf(machine, "manage", "", (road) => new Singles(road, machine, false, ""));
+    }
+    if (!call.ticket && node.isOld) {
       if (call.kind === "command")
         this.leaveOrder(call);
       const waits = call.waitUntil !== void 0;
-      lane = this.laneOf(machine, `single ${waits}`, (name) => new Singles(name, machine, waits));
-    } else if (call.kind === "command") {
-      call.sequence ?? (call.sequence = this.laneOf(machine, `command ${user}`, (n) => new Sequence(n, machine)));
-      lane = call.sequence;
-    } else {
-      const kind = call.kind === "await" ? Waits : Queue;
-      const reads = call.reading ? `${call.isLocal ? "local" : ""}${call.history ?? ""}` : "";
-      lane = this.laneOf(machine, `${call.kind}${reads} ${token}`, (n) => new kind(n, machine));
+      return this.laneOf(machine, `single ${waits}`, "", (r) => new Singles(r, machine, waits));
     }
-    attempt.lane = lane;
-    attempt.queuedAt = now();
-    lane.add(attempt);
-    this.schedule(lane);
+    if (call.kind === "command") {
+      const make = (road) => new Sequence(road, user, machine);
+      return call.sequence ?? (call.sequence = this.laneOf(machine, "command", user, make));
+    }
+    const kind = call.kind === "await" ? Waits : Queue;
+    const reads = call.reading ? `${call.isLocal ? "local" : ""}${call.history ?? ""}` : "";
+    return this.laneOf(machine, call.kind + reads, token, (road) => new kind(road, token, machine));
   }
-  laneOf(machine, kind, make) {
+  laneOf(machine, kind, key, make) {
     const name = machine.isOwn ? kind : `${machine.path}/ ${kind}`;
-    if (!this.lanes.has(name))
-      this.lanes.set(name, make(name));
-    return this.lanes.get(name);
+    let road = this.lanes.get(name);
+    if (!road)
+      this.lanes.set(name, road = new Road(name));
+    let lane = road.lanes.get(key);
+    if (!lane)
+      road.lanes.set(key, lane = make(road));
+    return lane;
   }
   /** Pumps after the callers that are about to call have done so. */
   schedule(lane) {
@@ -3365,13 +3851,20 @@ var Dispatcher = class {
     if (lane.isDueLate)
       return;
     lane.isDueLate = true;
+    if (this.late.push(lane) > 1)
+      return;
     afterCallbacks(() => {
-      lane.isDueLate = false;
-      this.pump(lane);
+      const lanes = this.late;
+      this.late = [];
+      for (const each of lanes)
+        each.isDueLate = false;
+      for (const each of lanes)
+        this.pump(each);
     });
   }
   /** Begins the flights of a lane, now or when there is room for them. */
   pump(lane) {
+    const { road } = lane;
     while (!lane.isEmpty) {
       if (!lane.hasSlot()) {
         lane.timer ?? (lane.timer = setTimeout(() => {
@@ -3382,168 +3875,193 @@ var Dispatcher = class {
       }
       if (!lane.isWaiting && !this.slots.hasRoom(lane))
         return this.slots.enqueue(lane);
-      const flight = lane.take(this.sessionFor);
+      const flight = lane.take(this.owners.sessionFor);
       if (!flight)
         break;
-      for (const attempt of flight.attempts)
-        extendDeadline(attempt, lane);
-      void this.fly(lane, flight);
+      const node = this.nodeFor(flight.attempts[0].call, lane.machine);
+      if (node.isOnLink && !this.window.admit(flight))
+        return lane.putBack(flight);
+      void this.fly(this.tripFor(flight, node));
     }
-    clearTimeout(lane.timer);
+    if (lane.timer !== void 0)
+      clearTimeout(lane.timer);
     lane.timer = void 0;
     if (!lane.isEmpty || lane.flights.size > 0)
       return;
     this.slots.dequeue(lane);
-    if (this.lanes.get(lane.name) === lane)
-      this.lanes.delete(lane.name);
+    if (road.lanes.get(lane.key) !== lane)
+      return;
+    road.lanes.delete(lane.key);
+    road.due.delete(lane);
+    if (road.lanes.size === 0)
+      this.lanes.delete(road.name);
   }
-  async fly(lane, flight) {
-    const { machine } = lane;
-    const { call } = flight.attempts[0];
-    const node = flight.node = this.nodeFor(call, machine);
-    const isFollowed = !call.isLocal && node !== this.nodes.of(machine);
+  /** Returns a request for a flight, which takes along the flights that other users have due. */
+  tripFor(first, node) {
+    const { due } = first.lane.road;
+    const trip = new Trip(node, first);
+    const isReady = (flight) => mayShare(flight) && this.owners.number(flight, node);
+    due.delete(first.lane);
+    if (due.size === 0 || !node.mayShare || !isReady(first))
+      return trip;
+    for (const lane of due) {
+      if (!trip.hasRoom)
+        break;
+      due.delete(lane);
+      const flight = lane.hasSlot() && lane.take(this.owners.sessionFor);
+      if (!flight)
+        continue;
+      this.slots.updateAnsweredAt(lane);
+      if (isReady(flight))
+        trip.add(flight);
+      else
+        lane.putBack(flight);
+    }
+    return trip;
+  }
+  async fly(trip) {
+    const { node, first, flights } = trip;
+    const { lane, lane: { machine } } = first;
+    const isFollowed = !first.attempts[0]?.call.isLocal && node !== this.nodes.of(machine);
+    for (const flight of flights) {
+      for (const attempt of flight.attempts)
+        extendDeadline(attempt, flight.lane);
+    }
     const failure = (error) => lost(node.describe(machine.path), error);
-    const { signal } = flight.limit;
-    const seconds = this.secondsFor(node, flight);
-    const exchange = new Exchange(node, machine, flight.token, seconds, signal, this.nodes.leaders);
-    lane.flights.add(flight);
+    const [token, seconds] = [trip.isShared ? "" : first.token, this.secondsFor(trip)];
+    const { signal } = trip.limit;
+    const exchange = new Exchange(node, machine, token, seconds, signal, this.nodes.leaders);
     if (!lane.isWaiting)
       this.slots.take(lane);
-    const problem = await this.send(lane, flight, exchange).catch(failure);
-    const { unanswered } = flight;
-    if (unanswered.length > 0) {
-      if (problem && isProgress(problem))
-        this.slots.noteAnswer(lane, flight);
-      for (const attempt of unanswered)
-        extendDeadline(attempt, flight);
+    const problem = await this.send(trip, exchange).catch(failure);
+    if (!flights.every((flight) => flight.isAnswered)) {
       let reason = problem ?? failure("the answer is cut off");
       if (isFollowed && reason.isSilence)
         reason = reason.with({ hasMoved: true });
-      this.fail(unanswered, exchange, reason);
+      this.fail(trip, reason);
     }
-    lane.flights.delete(flight);
-    flight.attempts = [];
+    for (const flight of flights)
+      this.land(flight);
     if (!lane.isWaiting)
       this.slots.release(lane);
-    this.scheduleLate(lane);
+    this.window.release(first);
   }
-  /** Gives attempts the problem of their request. */
-  fail(attempts, { node, machine }, problem) {
+  /** Ends a flight, which need not wait for the others of its request. */
+  land(flight) {
+    if (!flight.lane.flights.delete(flight))
+      return;
+    flight.attempts = [];
+    this.scheduleLate(flight.lane);
+  }
+  /** Gives the attempts without an answer the problem of their request. */
+  fail({ node, first, flights, isShared }, problem) {
+    var _a;
+    const attempts = flights.flatMap((flight) => flight.unanswered);
+    if (isProgress(problem) && !isShared)
+      this.slots.noteAnswer(first.lane, first);
     const isFaulty = problem.isTransient || problem.outcome === "unknown" || problem.wrongUrl !== void 0;
     if (problem.lacksRoute)
       node.markOld();
     const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
     if (isStranded)
       problem = problem.with({ status: 0, lacksRoute: false });
-    if (isStranded || isFaulty && !problem.lacksRoute && !problem.isOversize) {
-      this.nodes.leave(node, machine, problem, attempts[0]?.call.isLocal);
+    const isOfForm = problem.lacksRoute || problem.isOversize || problem.isOfSharing;
+    if (isStranded || isFaulty && !isOfForm) {
+      this.nodes.leave(node, first.lane.machine, problem, attempts[0]?.call.isLocal);
     }
-    for (const attempt of attempts)
+    for (const attempt of attempts) {
+      extendDeadline(attempt, attempt.flight);
+      (_a = attempt.call).isAlone || (_a.isAlone = isShared);
+      attempt.call.wasRejected = problem.status === 401;
       answer(attempt, problem);
+    }
+    if (problem.status === 401 && !isFaulty)
+      rejectQueued(first, problem);
   }
   /** Resolves to the problem of the attempts that it has not answered. */
-  async send(lane, flight, exchange) {
-    const deliver = (attempt, got) => {
-      if (isProgress(got))
-        this.slots.noteAnswer(lane, flight);
-      else if (attempt)
-        extendDeadline(attempt, flight);
-      const { machine } = attempt?.call ?? lane;
-      const isLocal = attempt?.call.isLocal;
-      if (got instanceof Problem) {
-        machine.noteError(exchange.origin.sent, got);
-        if (got.isTransient)
-          this.nodes.leave(exchange.node, lane.machine, got, isLocal);
-      } else {
-        machine.note(exchange.origin, got.index);
-        attempt?.call.ticket?.session.touch(exchange.token);
-      }
-      if (attempt)
-        answer(attempt, got);
-    };
-    const first = flight.attempts[0];
-    if (lane.isSingle && first) {
-      if (needsTicket(first))
-        first.call.key = `${OWN_KEY}key:${randomId()}`;
-      if (!markSent(first))
+  async send(trip, exchange) {
+    const { node, first, isShared } = trip;
+    const [single2] = first.lane.isSingle ? first.attempts : [];
+    if (single2) {
+      if (needsTicket(single2))
+        single2.call.key = `${OWN_KEY}key:${randomId()}`;
+      if (!markSent(single2))
         return void 0;
-      const got = await exchange.single(first.call);
+      const got = await exchange.single(single2.call);
       if (got instanceof Problem)
         return got.with({ lacksRoute: false });
-      deliver(first, got);
+      this.deliver(single2, got, exchange);
       return void 0;
     }
-    if (flight.attempts.some(needsTicket)) {
-      const problem2 = await this.number(flight, exchange);
+    while (!isShared && !this.owners.number(first, node)) {
+      const problem2 = await this.owners.open(exchange);
       if (problem2)
         return ofOpening(problem2);
-      this.schedule(lane);
+      this.schedule(first.lane);
     }
-    const attempts = flight.unanswered.filter(markSent);
-    if (attempts.length === 0)
+    const attempts = [];
+    const parts = [];
+    for (const { token, after, unanswered } of trip.flights) {
+      const sent = unanswered.filter(markSent);
+      attempts.push(...sent);
+      if (sent.length > 0)
+        parts.push({ token, after, calls: sent.map(({ call }) => call) });
+    }
+    if (!parts[0])
       return void 0;
-    const calls = attempts.map((attempt) => attempt.call);
-    const problem = await exchange.batch(calls, flight.after, (i, got) => deliver(attempts[i], got));
-    attempts.length = calls.length = 0;
+    const deliver = (position, got) => {
+      const attempt = attempts[position];
+      if (attempt)
+        this.deliver(attempt, got, exchange);
+    };
+    const problem = await (isShared ? exchange.batches(parts, deliver) : exchange.batch(parts[0], deliver));
+    for (const { calls } of parts)
+      calls.length = 0;
+    attempts.length = 0;
     return problem;
   }
-  /** Gives each command without a key a ticket, in a session that it opens if necessary. */
-  async number(flight, exchange) {
-    const { token, node, machine } = exchange;
-    const name = this.ownerName(machine, token);
-    const owner = this.owners.get(name) ?? { node, machine };
-    this.owners.delete(name);
-    this.owners.set(name, owner);
-    trim(this.owners, MAX_SESSIONS);
-    const commands = flight.attempts.length;
-    while (!owner.session || !(flight.after || hasRoom(owner, node, machine, commands))) {
-      const problem = await (owner.opening ?? (owner.opening = open(owner, exchange)));
-      if (problem)
-        return problem;
+  deliver(attempt, got, { node, origin }) {
+    const { call, flight } = attempt;
+    if (!flight)
+      return;
+    const { lane, trip } = flight;
+    if (isProgress(got))
+      this.slots.noteAnswer(lane, flight);
+    else
+      extendDeadline(attempt, flight);
+    if (got instanceof Problem) {
+      call.machine.noteError(origin.sent, got);
+      if (got.isTransient)
+        this.nodes.leave(node, lane.machine, got, call.isLocal);
+      if (got.rejectsToken && trip?.isShared) {
+        call.isAlone = true;
+        got = got.with({ isOfSharing: true, rejectsToken: false });
+      }
+    } else {
+      call.machine.note(origin, got.index);
+      call.ticket?.session.touch(flight.token);
     }
-    owner.node = node;
-    owner.session.number(flight.unanswered.filter(needsTicket).map(({ call }) => call), token);
-    return void 0;
-  }
-  ownerName(machine, token) {
-    if (token !== this.parsed.token) {
-      this.parsed = { token, login: hasClaims(token) ? `jwt ${loginOf(token)}` : token };
-    }
-    return `${machine.path} ${this.parsed.login}`;
+    answer(attempt, got);
+    if (trip?.isShared && flight.isAnswered)
+      this.land(flight);
   }
 };
-function hasRoom(owner, node, machine, commands) {
-  const { session } = owner;
-  if (!session || session.stamp < machine.forgottenAt)
-    return false;
-  const isPeer = node.history !== void 0 && node.history.id === owner.node.history?.id;
-  return (node === owner.node || isPeer) && session.hasRoom(commands, isPeer);
+function rejectQueued({ lane, token }, rejection) {
+  const problem = rejection.with({ outcome: "unsent", isOfOtherCall: true });
+  for (const attempt of lane.attempts) {
+    const isQueued = !attempt.flight && !attempt.isAnswered;
+    if (!isQueued || attempt.token !== token)
+      continue;
+    attempt.limit.extend(now() - attempt.queuedAt);
+    answer(attempt, problem);
+  }
 }
-var needsTicket = ({ call }) => call.kind === "command" && call.key === void 0 && !call.ticket;
 function markSent(attempt) {
   if (admit(attempt.call))
     return attempt.isSent = true;
   const message = "an attempt may have been applied, and the cluster may have forgotten its idempotency key; read the state before a repetition";
   answer(attempt, new Problem("key_forgotten", message, "unsent", 410));
   return false;
-}
-async function open(owner, exchange) {
-  const old = owner.session;
-  owner.session = void 0;
-  const opened = await exchange.openSession(old?.isUnneeded ? old : void 0);
-  owner.opening = void 0;
-  if (opened instanceof Problem)
-    return opened;
-  opened.touch(exchange.token);
-  [owner.session, owner.node] = [opened, exchange.node];
-  return void 0;
-}
-function answer(attempt, got) {
-  attempt.isAnswered = true;
-  attempt.resolve(got);
-  const { flight } = attempt;
-  if (flight?.isAbandoned && flight.attempts.every((each) => each.isAnswered))
-    flight.limit.abort();
 }
 
 // src/hub.ts
@@ -3987,7 +4505,7 @@ function single(fields, text, request) {
 // src/identities.ts
 var FRESH_SECONDS2 = 10;
 var MAX_ISSUERS = 256;
-var PASSING_STATUSES = [401, 408, 421, 429];
+var PASSING_STATUSES2 = [401, 408, 421, 429];
 var Identities = class {
   constructor(settings, nodes, machine, closed) {
     this.settings = settings;
@@ -4061,7 +4579,7 @@ async function namesIn(reply) {
   if (status !== 200 || !headers.get("Content-Type")?.includes("json")) {
     const problem = await problemOf(reply);
     const isOutage = status >= 500 && status !== 501;
-    const mayPass = isOutage || PASSING_STATUSES.includes(status);
+    const mayPass = isOutage || PASSING_STATUSES2.includes(status);
     return mayPass || problem.wrongUrl !== void 0 ? problem : void 0;
   }
   const { claims } = JSON.parse(await reply.text());
@@ -4082,18 +4600,18 @@ var Starts = class {
     this.watches = /* @__PURE__ */ new Map();
     this.holds = /* @__PURE__ */ new Set();
   }
-  isAwaited(watch) {
-    return this.holds.size > 0 && this.watches.has(watch);
+  isAwaited(watch2) {
+    return this.holds.size > 0 && this.watches.has(watch2);
   }
-  add(watch) {
+  add(watch2) {
     this.all.set(this.name, this);
-    this.watches.set(watch, ++this.count);
+    this.watches.set(watch2, ++this.count);
     if (this.watches.size > MAX_STARTING)
       this.giveUp(this.oldest);
   }
   /** Records that a watch has a position, or has ended. */
-  remove(watch) {
-    if (!this.watches.delete(watch))
+  remove(watch2) {
+    if (!this.watches.delete(watch2))
       return;
     if (this.watches.size === 0)
       this.all.delete(this.name);
@@ -4136,18 +4654,18 @@ var Starts = class {
     return number;
   }
   giveUp(last, isDue = () => true) {
-    for (const [watch, number] of this.watches) {
+    for (const [watch2, number] of this.watches) {
       if (number > last)
         break;
-      if (!isDue(watch))
+      if (!isDue(watch2))
         continue;
-      this.remove(watch);
-      watch.giveUp();
+      this.remove(watch2);
+      watch2.giveUp();
     }
   }
   wakeAll() {
-    for (const watch of this.watches.keys())
-      watch.wake();
+    for (const watch2 of this.watches.keys())
+      watch2.wake();
   }
 };
 
@@ -4307,9 +4825,10 @@ function ask(source, seconds) {
     return failed(error);
   }
 }
+var isAscii = remembered((token) => /^[!-~]*$/.test(token));
 function checked2(token) {
   const text = typeof token === "string" ? token.trim() : token ?? "";
-  if (typeof text === "string" && /^[!-~]*$/.test(text))
+  if (typeof text === "string" && isAscii(text))
     return text;
   return new Problem("no_token", "the token has spaces or is not ASCII text", "unsent", 400);
 }

@@ -39,7 +39,8 @@ function checkOptions(of, options, valid) {
 
 // src/platform.ts
 var host = globalThis;
-var isBrowser = !host.process?.versions?.node && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
+var isNode = Boolean(host.process?.versions?.node);
+var isBrowser = !isNode && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
 var MAX_TIMER_MS = 2 ** 31 - 1;
 var delayOf = (seconds) => Math.min(Math.ceil(1e3 * seconds), MAX_TIMER_MS);
 var afterCallbacks = globalThis.setImmediate?.bind(globalThis) ?? ((run) => void Promise.resolve().then(run));

@@ -350,11 +350,14 @@ func TestSDKSendsRequestsOnNode(t *testing.T) {
 	}
 }
 
-// TestSDKKeepsTimeInJavaScript runs the tests of queues and token functions on a mock clock.
+// TestSDKKeepsTimeInJavaScript runs the tests of queues, token functions, slow links and shared
+// requests on a mock clock.
 func TestSDKKeepsTimeInJavaScript(t *testing.T) {
-	output, err := inSDK(t, "timeout", "5m", "node", "time.test.mjs").CombinedOutput()
-	if err != nil {
-		t.Errorf("%v\n%s", err, output)
+	for _, file := range []string{"time.test.mjs", "links.test.mjs", "sharing.test.mjs"} {
+		output, err := inSDK(t, "timeout", "5m", "node", file).CombinedOutput()
+		if err != nil {
+			t.Errorf("%s: %v\n%s", file, err, output)
+		}
 	}
 }
 

@@ -1,5 +1,6 @@
 // Reads what an attempt has shown. outcomes.ts says what that proves.
 
+import { RedirectError } from "./http.js";
 import type { Reply } from "./nodes.js";
 import { type Outcome, lacksRoute, mayHideRoute } from "./outcomes.js";
 import { outcomeOfLine, outcomeOfLoss, outcomeOfResponse } from "./outcomes.js";
@@ -47,6 +48,12 @@ export class Problem {
   isBlocked = false;
   /** A node or a proxy has answered 401. */
   rejectsToken = false;
+  /** The call was not sent, because another call with its token was answered with 401. */
+  isOfOtherCall = false;
+  /** A proxy has answered with a redirect. */
+  isRedirect = false;
+  /** The call has shared a request, and can be repeated at once in a request of its own token. */
+  isOfSharing = false;
   /** The token function has neither returned nor thrown in time. */
   isTokenLate = false;
   /** The request can be repeated at once, at another node that has answered. */
@@ -85,7 +92,7 @@ export class Problem {
 
   /** Whether the next attempt has another form, node or connection, and can follow at once. */
   get isDetour(): boolean {
-    return this.lacksRoute || this.hasMoved || this.wasIdle;
+    return this.lacksRoute || this.hasMoved || this.wasIdle || this.isOfSharing;
   }
 
   /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
@@ -107,7 +114,7 @@ export class Problem {
 
 /** Reports whether an answer shows that the cluster gets calls done. */
 export const isProgress = (answer: Answer): boolean =>
-  !(answer instanceof Problem && (answer.isTransient || answer.isEarly));
+  !(answer instanceof Problem && (answer.isTransient || answer.isEarly || answer.rejectsToken));
 
 export function lost(url: string, error: unknown): Problem {
   const cause = (error as { cause?: unknown } | undefined)?.cause ?? error;
@@ -117,6 +124,7 @@ export function lost(url: string, error: unknown): Problem {
   const message = `${url}: ${String(cause)}${remedy}`;
   const problem = new Problem("no_answer", message, outcomeOfLoss(error));
   problem.wasIdle = wasIdle(error);
+  problem.isRedirect = error instanceof RedirectError;
   if (isHandshakeFault(error)) problem.wrongUrl = url;
   return problem;
 }

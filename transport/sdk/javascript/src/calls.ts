@@ -27,6 +27,7 @@ const MAX_WAIT_SECONDS = 3600;
 const HASTY_SECONDS = 0.25; // a shorter round of a waiting command delays the next
 const MAX_BLOCKS = 2; // for each URL, after which a firewall is taken to mean what it says
 const MAX_EXPIRIES = 5; // answers with unapplied_ms after which a command is sent again
+const FRESH_TOKEN_SECONDS = 1; // an older token may have expired while its call was on its way
 
 const CALL_OPTIONS = ["timeout", "key", "wait", "signal"];
 
@@ -201,6 +202,7 @@ export class Calls {
   ): Promise<Answer> {
     let retries: Retries | undefined;
     let kept: string | undefined; // the token of an attempt that is repeated at once
+    let offeredAt = 0;
     this.dispatcher.begin(call);
     try {
       for (;;) {
@@ -210,6 +212,7 @@ export class Calls {
         if (held) await limit.race(held); // for the watches that must have its events
         if (token instanceof Promise) token = (await limit.race(token)) ?? withoutToken(limit);
         const offered = token;
+        if (kept === undefined) offeredAt = now();
         if (typeof token === "string") {
           token = whole.caller.admit(token, mayApplyTwice(whole), this.tokens.identities);
         }
@@ -226,8 +229,9 @@ export class Calls {
         const problem = noteAttempt(call, got);
         // The last token has stood in for the offered one, and cannot do so any longer.
         if (got.rejectsToken && typeof token === "string" && token !== offered) continue;
-        const mayRenew = this.tokens.mayDifferFrom(offered);
         retries ??= new Retries(this.dispatcher.nodes, limit.began);
+        const mayRenew =
+          this.tokens.mayDifferFrom(offered) && retries.mayRenew(problem, offered, offeredAt);
         const pause = limit.isReached ? undefined : retries.pauseAfter(call, problem, mayRenew);
         if (pause === undefined || (pause > 0 && now() + pause > limit.deadline)) {
           noteLastAttempt(call, problem);
@@ -274,9 +278,22 @@ class Retries {
   private expiries = 0;
   /** The addresses that have taken no connection since the last pause. */
   private skipped = 0;
-  private hasRenewed = false;
+  /** The last token that was answered with 401, and whether it was fresh then. */
+  private rejected: { readonly token: unknown; readonly wasFresh: boolean } | undefined;
 
   constructor(private readonly nodes: Nodes, private readonly began: number) {}
+
+  /**
+   * Reports whether a problem calls for a new token. Any number of tokens may expire while the call
+   * waits, but it ends if the same token is rejected twice, or two fresh ones in a row.
+   */
+  mayRenew(problem: Problem, token: unknown, offeredAt: number): boolean {
+    if (problem.status !== 401 || problem.isDetour) return false;
+    const before = this.rejected;
+    const wasFresh = !problem.isOfOtherCall && now() - offeredAt < FRESH_TOKEN_SECONDS;
+    this.rejected = { token, wasFresh };
+    return !before || (token !== before.token && !(wasFresh && before.wasFresh));
+  }
 
   /** Returns the seconds until the next attempt, or undefined if that would be in vain. */
   pauseAfter(call: Call, problem: Problem, mayRenew: boolean): number | undefined {
@@ -294,10 +311,7 @@ class Retries {
       if (shrink(call, problem)) return 0;
       if (!call.ticket) return undefined;
     }
-    if (problem.status === 401 && mayRenew && !this.hasRenewed) {
-      this.hasRenewed = true;
-      return 0;
-    }
+    if (mayRenew) return 0;
     if (this.skipped < problem.otherAddresses) {
       this.skipped++; // one attempt may dial all of a name
       return 0;
@@ -313,7 +327,9 @@ class Retries {
     }
     this.last = problem;
     this.skipped = 0;
-    return problem.pause(this.failures++);
+    // The time that a node without a leader asks for says nothing about the nodes yet to be tried.
+    const hasOthers = problem.error === "unavailable" && this.failures < this.nodes.all.length - 1;
+    return (hasOthers ? problem.with({ retryAfter: 0 }) : problem).pause(this.failures++);
   }
 }
 

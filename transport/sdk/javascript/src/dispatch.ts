@@ -1,46 +1,40 @@
 // Carries out single attempts, and sends those that are made at the same time together.
 
 import { type Answer, Problem, isProgress, lost } from "./answers.js";
-import { Attempt, type Flight, type Lane, type SessionFor } from "./lanes.js";
+import { Attempt, type Flight, type Lane, Road } from "./lanes.js";
 import { Queue, SLOW_SECONDS, Singles, Waits, extendDeadline } from "./lanes.js";
 import type { Limit } from "./limit.js";
-import { type Machine, trim } from "./machines.js";
+import type { Machine } from "./machines.js";
 import type { Node, Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { Entrance, Senders, Sequence } from "./order.js";
 import { admit, ofOpening, outcomeOfLeaving } from "./outcomes.js";
+import { Owners, needsTicket } from "./owners.js";
 import { afterCallbacks, now, randomId } from "./platform.js";
-import { OWN_KEY, type Session } from "./sessions.js";
+import { OWN_KEY } from "./sessions.js";
 import { Slots } from "./slots.js";
-import { hasClaims, loginOf } from "./users.js";
-import { type Call, Exchange } from "./wire.js";
+import { Trip, answer, mayShare } from "./trips.js";
+import { SendWindow } from "./window.js";
+import { type Call, Exchange, type Part } from "./wire.js";
 
-const MAX_SESSIONS = 4096; // one for each login and machine
-const CLOSE_SECONDS = 1; // for closing a session, and after which no further one is closed
 const MIN_ATTEMPT_SECONDS = 1; // down to which one is shortened to leave time for another node
-
-/** The session of a token and its renewals at a machine. Their commands are in one Sequence. */
-interface Owner {
-  /** The node for which the session has last numbered commands. */
-  node: Node;
-  readonly machine: Machine;
-  session?: Session;
-  opening?: Promise<Problem | undefined>;
-}
 
 /** Sends attempts to their machines' nodes. */
 export class Dispatcher {
   readonly senders = new Senders();
   /** Those of the client's own machine, and of the others that have commands. */
   private readonly entrances = new Map<string, Entrance>();
-  private readonly lanes = new Map<string, Lane>();
+  /** By the name of their road. */
+  private readonly lanes = new Map<string, Road>();
   private readonly slots = new Slots((lane) => this.pump(lane));
-  /** The one that was used last is the last. */
-  private readonly owners = new Map<string, Owner>();
-  /** Saves ownerName from parsing a token for each command. */
-  private parsed = { token: "", login: "" };
+  private readonly window = new SendWindow((lane) => this.pump(lane));
+  private readonly owners: Owners;
+  /** The lanes of scheduleLate. */
+  private late: Lane[] = [];
 
-  constructor(private readonly settings: Settings, readonly nodes: Nodes) {}
+  constructor(private readonly settings: Settings, readonly nodes: Nodes) {
+    this.owners = new Owners(nodes);
+  }
 
   /** Returns the URL of the node for the next command of a machine. */
   urlOf(machine: Machine): string {
@@ -70,11 +64,7 @@ export class Dispatcher {
 
   /** Leaves the sessions of a machine that may have been replaced, and its index if it is. */
   forget(machine: Machine, isGone: boolean): void {
-    for (const [key, owner] of this.owners) {
-      if (owner.machine.name !== machine.name) continue;
-      owner.session?.doubt(); // the opening of the next one closes it
-      if (isGone) this.owners.delete(key);
-    }
+    this.owners.forget(machine, isGone);
     if (isGone) machine.forget();
   }
 
@@ -91,18 +81,9 @@ export class Dispatcher {
     });
   }
 
-  /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
-  async close(): Promise<void> {
-    const owners = [...this.owners.values()];
-    this.owners.clear();
-    const { signal } = new AbortController();
-    const { leaders } = this.nodes;
-    const end = now() + CLOSE_SECONDS;
-    for (const { node, machine, session } of owners) {
-      if (!session?.isUnneeded || !this.nodes.all.includes(node)) continue;
-      const exchange = new Exchange(node, machine, session.token, CLOSE_SECONDS, signal, leaders);
-      if (!(await exchange.closeSession(session)) || now() > end) return;
-    }
+  /** Closes the sessions, after all calls have ended. */
+  close(): Promise<void> {
+    return this.owners.close();
   }
 
   private nodeFor(call: Call, machine = call.machine): Node {
@@ -114,19 +95,23 @@ export class Dispatcher {
   private abandon(attempt: Attempt): void {
     if (attempt.isAnswered) return;
     const { call: { machine, isLocal }, flight, limit } = attempt;
-    const node = flight?.node ?? this.nodeFor(attempt.call);
+    const node = flight?.trip?.node ?? this.nodeFor(attempt.call);
     const problem = limit.problem(outcomeOfLeaving(attempt.isSent), node.describe(machine.path));
-    if (flight) flight.isAbandoned = true;
+    if (flight?.trip) flight.trip.isAbandoned = true;
     // Otherwise calls with a short timeout would stay at a node that is cut off from its peers.
     if (flight && limit.isTimedOut) this.nodes.leave(node, machine, problem, isLocal);
     answer(attempt, problem);
   }
 
   /** A node gets only half of the time that its callers have left, if there is another. */
-  private secondsFor(node: Node, { attempts }: Flight): number {
+  private secondsFor({ node, flights }: Trip): number {
     const { attempt } = this.settings;
     if (!this.nodes.hasOthers(node)) return attempt;
-    const left = attempts.reduce((last, { limit }) => Math.max(last, limit.deadline), 0) - now();
+    let last = 0;
+    for (const { attempts } of flights) {
+      for (const { limit } of attempts) last = Math.max(last, limit.deadline);
+    }
+    const left = last - now();
     if (left <= MIN_ATTEMPT_SECONDS) return attempt;
     return Math.min(attempt, Math.max(left / 2, MIN_ATTEMPT_SECONDS));
   }
@@ -136,6 +121,7 @@ export class Dispatcher {
     const { lane, flight } = attempt;
     if (!lane || attempt.isAnswered) return;
     this.slots.updateAnsweredAt(lane);
+    this.window.updateAnsweredAt(lane);
     extendDeadline(attempt, flight ?? lane);
   }
 
@@ -158,34 +144,49 @@ export class Dispatcher {
 
   /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
   private enter(attempt: Attempt, user: string): void {
-    const { call, token } = attempt;
-    const { machine } = call;
-    let lane: Lane;
-    if (call.kind === "manage") {
-      // One machine creates and drops all others, so these lanes share an account.
-      lane = this.laneOf(machine, "manage", (name) => new Singles(name, machine, false, ""));
-    } else if (!call.ticket && this.nodeFor(call).isOld) {
-      if (call.kind === "command") this.leaveOrder(call); // version 0.5 has no order
-      const waits = call.waitUntil !== undefined;
-      lane = this.laneOf(machine, `single ${waits}`, (name) => new Singles(name, machine, waits));
-    } else if (call.kind === "command") {
-      call.sequence ??= this.laneOf(machine, `command ${user}`, (n) => new Sequence(n, machine));
-      lane = call.sequence;
-    } else {
-      const kind = call.kind === "await" ? Waits : Queue;
-      const reads = call.reading ? `${call.isLocal ? "local" : ""}${call.history ?? ""}` : "";
-      lane = this.laneOf(machine, `${call.kind}${reads} ${token}`, (n) => new kind(n, machine));
-    }
-    attempt.lane = lane;
+    const node = this.nodeFor(attempt.call);
+    const lane = (attempt.lane = this.laneFor(attempt, user, node));
     attempt.queuedAt = now();
     lane.add(attempt);
-    this.schedule(lane);
+    const seeksCompany = this.senders.areSeveral && !lane.isSingle && !lane.isWaiting;
+    if (seeksCompany) lane.road.due.add(lane);
+    // The calls of a server's users come from different events.
+    if (seeksCompany && node.hasBatches) this.scheduleLate(lane);
+    else this.schedule(lane);
   }
 
-  private laneOf<L extends Lane>(machine: Machine, kind: string, make: (name: string) => L): L {
+  private laneFor({ call, token }: Attempt, user: string, node: Node): Lane {
+    const { machine } = call;
+    if (call.kind === "manage") {
+      // One machine creates and drops all others, so these lanes share an account.
+      return this.laneOf(machine, "manage", "", (road) => new Singles(road, machine, false, ""));
+    }
+    if (!call.ticket && node.isOld) {
+      if (call.kind === "command") this.leaveOrder(call); // version 0.5 has no order
+      const waits = call.waitUntil !== undefined;
+      return this.laneOf(machine, `single ${waits}`, "", (r) => new Singles(r, machine, waits));
+    }
+    if (call.kind === "command") {
+      const make = (road: Road): Sequence => new Sequence(road, user, machine);
+      return (call.sequence ??= this.laneOf(machine, "command", user, make));
+    }
+    const kind = call.kind === "await" ? Waits : Queue;
+    const reads = call.reading ? `${call.isLocal ? "local" : ""}${call.history ?? ""}` : "";
+    return this.laneOf(machine, call.kind + reads, token, (road) => new kind(road, token, machine));
+  }
+
+  private laneOf<L extends Lane>(
+    machine: Machine,
+    kind: string,
+    key: string,
+    make: (road: Road) => L,
+  ): L {
     const name = machine.isOwn ? kind : `${machine.path}/ ${kind}`;
-    if (!this.lanes.has(name)) this.lanes.set(name, make(name));
-    return this.lanes.get(name) as L;
+    let road = this.lanes.get(name);
+    if (!road) this.lanes.set(name, (road = new Road(name)));
+    let lane = road.lanes.get(key);
+    if (!lane) road.lanes.set(key, (lane = make(road)));
+    return lane as L;
   }
 
   /** Pumps after the callers that are about to call have done so. */
@@ -203,14 +204,18 @@ export class Dispatcher {
     if (lane.isEmpty) return this.pump(lane);
     if (lane.isDueLate) return;
     lane.isDueLate = true;
+    if (this.late.push(lane) > 1) return;
     afterCallbacks(() => {
-      lane.isDueLate = false;
-      this.pump(lane);
+      const lanes = this.late;
+      this.late = [];
+      for (const each of lanes) each.isDueLate = false;
+      for (const each of lanes) this.pump(each);
     });
   }
 
   /** Begins the flights of a lane, now or when there is room for them. */
   private pump(lane: Lane): void {
+    const { road } = lane;
     while (!lane.isEmpty) {
       if (!lane.hasSlot()) {
         lane.timer ??= setTimeout(() => {
@@ -220,144 +225,166 @@ export class Dispatcher {
         return;
       }
       if (!lane.isWaiting && !this.slots.hasRoom(lane)) return this.slots.enqueue(lane);
-      const flight = lane.take(this.sessionFor);
+      const flight = lane.take(this.owners.sessionFor);
       if (!flight) break;
-      for (const attempt of flight.attempts) extendDeadline(attempt, lane);
-      void this.fly(lane, flight);
+      const node = this.nodeFor((flight.attempts[0] as Attempt).call, lane.machine);
+      if (node.isOnLink && !this.window.admit(flight)) return lane.putBack(flight);
+      void this.fly(this.tripFor(flight, node));
     }
-    clearTimeout(lane.timer);
+    if (lane.timer !== undefined) clearTimeout(lane.timer);
     lane.timer = undefined;
     if (!lane.isEmpty || lane.flights.size > 0) return;
     this.slots.dequeue(lane);
-    if (this.lanes.get(lane.name) === lane) this.lanes.delete(lane.name);
+    if (road.lanes.get(lane.key) !== lane) return;
+    road.lanes.delete(lane.key);
+    road.due.delete(lane);
+    if (road.lanes.size === 0) this.lanes.delete(road.name);
   }
 
-  private async fly(lane: Lane, flight: Flight): Promise<void> {
-    const { machine } = lane;
-    const { call } = flight.attempts[0] as Attempt;
-    const node = (flight.node = this.nodeFor(call, machine));
-    const isFollowed = !call.isLocal && node !== this.nodes.of(machine);
+  /** Returns a request for a flight, which takes along the flights that other users have due. */
+  private tripFor(first: Flight, node: Node): Trip {
+    const { due } = first.lane.road;
+    const trip = new Trip(node, first);
+    const isReady = (flight: Flight): boolean =>
+      mayShare(flight) && this.owners.number(flight, node);
+    due.delete(first.lane);
+    if (due.size === 0 || !node.mayShare || !isReady(first)) return trip;
+    for (const lane of due) {
+      if (!trip.hasRoom) break;
+      due.delete(lane);
+      const flight = lane.hasSlot() && lane.take(this.owners.sessionFor);
+      if (!flight) continue;
+      this.slots.updateAnsweredAt(lane);
+      if (isReady(flight)) trip.add(flight);
+      else lane.putBack(flight);
+    }
+    return trip;
+  }
+
+  private async fly(trip: Trip): Promise<void> {
+    const { node, first, flights } = trip;
+    const { lane, lane: { machine } } = first;
+    const isFollowed = !first.attempts[0]?.call.isLocal && node !== this.nodes.of(machine);
+    for (const flight of flights) {
+      for (const attempt of flight.attempts) extendDeadline(attempt, flight.lane);
+    }
     const failure = (error: unknown): Problem => lost(node.describe(machine.path), error);
-    const { signal } = flight.limit;
-    const seconds = this.secondsFor(node, flight);
-    const exchange = new Exchange(node, machine, flight.token, seconds, signal, this.nodes.leaders);
-    lane.flights.add(flight);
+    const [token, seconds] = [trip.isShared ? "" : first.token, this.secondsFor(trip)];
+    const { signal } = trip.limit;
+    const exchange = new Exchange(node, machine, token, seconds, signal, this.nodes.leaders);
     if (!lane.isWaiting) this.slots.take(lane);
-    const problem = await this.send(lane, flight, exchange).catch(failure);
-    const { unanswered } = flight;
-    if (unanswered.length > 0) {
-      if (problem && isProgress(problem)) this.slots.noteAnswer(lane, flight);
-      for (const attempt of unanswered) extendDeadline(attempt, flight);
+    const problem = await this.send(trip, exchange).catch(failure);
+    if (!flights.every((flight) => flight.isAnswered)) {
       let reason = problem ?? failure("the answer is cut off");
       // The client has chosen the leader by itself, which must not cost a call its only attempt.
       if (isFollowed && reason.isSilence) reason = reason.with({ hasMoved: true });
-      this.fail(unanswered, exchange, reason);
+      this.fail(trip, reason);
     }
-    lane.flights.delete(flight);
-    flight.attempts = []; // see the end of send
+    for (const flight of flights) this.land(flight);
     if (!lane.isWaiting) this.slots.release(lane);
-    this.scheduleLate(lane);
+    this.window.release(first);
   }
 
-  /** Gives attempts the problem of their request. */
-  private fail(attempts: Attempt[], { node, machine }: Exchange, problem: Problem): void {
+  /** Ends a flight, which need not wait for the others of its request. */
+  private land(flight: Flight): void {
+    if (!flight.lane.flights.delete(flight)) return;
+    flight.attempts = []; // see the end of send
+    this.scheduleLate(flight.lane);
+  }
+
+  /** Gives the attempts without an answer the problem of their request. */
+  private fail({ node, first, flights, isShared }: Trip, problem: Problem): void {
+    const attempts = flights.flatMap((flight) => flight.unanswered);
+    if (isProgress(problem) && !isShared) this.slots.noteAnswer(first.lane, first);
     const isFaulty =
       problem.isTransient || problem.outcome === "unknown" || problem.wrongUrl !== undefined;
     if (problem.lacksRoute) node.markOld();
     // A command that has a ticket needs a newer node.
     const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
     if (isStranded) problem = problem.with({ status: 0, lacksRoute: false });
-    if (isStranded || (isFaulty && !problem.lacksRoute && !problem.isOversize)) {
-      this.nodes.leave(node, machine, problem, attempts[0]?.call.isLocal);
+    const isOfForm = problem.lacksRoute || problem.isOversize || problem.isOfSharing;
+    if (isStranded || (isFaulty && !isOfForm)) {
+      this.nodes.leave(node, first.lane.machine, problem, attempts[0]?.call.isLocal);
     }
-    for (const attempt of attempts) answer(attempt, problem);
+    for (const attempt of attempts) {
+      extendDeadline(attempt, attempt.flight as Flight);
+      attempt.call.isAlone ||= isShared;
+      attempt.call.wasRejected = problem.status === 401;
+      answer(attempt, problem);
+    }
+    if (problem.status === 401 && !isFaulty) rejectQueued(first, problem);
   }
 
   /** Resolves to the problem of the attempts that it has not answered. */
-  private async send(lane: Lane, flight: Flight, exchange: Exchange): Promise<Problem | undefined> {
-    const deliver = (attempt: Attempt | undefined, got: Answer): void => {
-      if (isProgress(got)) this.slots.noteAnswer(lane, flight);
-      else if (attempt) extendDeadline(attempt, flight);
-      const { machine } = attempt?.call ?? lane;
-      const isLocal = attempt?.call.isLocal;
-      if (got instanceof Problem) {
-        machine.noteError(exchange.origin.sent, got);
-        if (got.isTransient) this.nodes.leave(exchange.node, lane.machine, got, isLocal);
-      } else {
-        machine.note(exchange.origin, got.index);
-        attempt?.call.ticket?.session.touch(exchange.token);
-      }
-      if (attempt) answer(attempt, got);
-    };
-    const first = flight.attempts[0];
-    if (lane.isSingle && first) {
-      if (needsTicket(first)) first.call.key = `${OWN_KEY}key:${randomId()}`;
-      if (!markSent(first)) return undefined;
-      const got = await exchange.single(first.call);
+  private async send(trip: Trip, exchange: Exchange): Promise<Problem | undefined> {
+    const { node, first, isShared } = trip;
+    const [single] = first.lane.isSingle ? first.attempts : [];
+    if (single) {
+      if (needsTicket(single)) single.call.key = `${OWN_KEY}key:${randomId()}`;
+      if (!markSent(single)) return undefined;
+      const got = await exchange.single(single.call);
       if (got instanceof Problem) return got.with({ lacksRoute: false });
-      deliver(first, got);
+      this.deliver(single, got, exchange);
       return undefined;
     }
-    if (flight.attempts.some(needsTicket)) {
-      const problem = await this.number(flight, exchange);
+    while (!isShared && !this.owners.number(first, node)) {
+      const problem = await this.owners.open(exchange);
       if (problem) return ofOpening(problem);
-      this.schedule(lane); // later commands can follow these now
+      this.schedule(first.lane); // later commands can follow these then
     }
-    const attempts = flight.unanswered.filter(markSent);
-    if (attempts.length === 0) return undefined;
-    const calls = attempts.map((attempt) => attempt.call);
+    const attempts: Attempt[] = [];
+    const parts: Part[] = [];
+    for (const { token, after, unanswered } of trip.flights) {
+      const sent = unanswered.filter(markSent);
+      attempts.push(...sent);
+      if (sent.length > 0) parts.push({ token, after, calls: sent.map(({ call }) => call) });
+    }
+    if (!parts[0]) return undefined;
+    const deliver = (position: number, got: Answer): void => {
+      const attempt = attempts[position];
+      if (attempt) this.deliver(attempt, got, exchange);
+    };
     const problem =
-      await exchange.batch(calls, flight.after, (i, got) => deliver(attempts[i], got));
+      await (isShared ? exchange.batches(parts, deliver) : exchange.batch(parts[0], deliver));
     // The objects of a request outlive young garbage collections, which would copy all its calls.
-    attempts.length = calls.length = 0;
+    for (const { calls } of parts) calls.length = 0;
+    attempts.length = 0;
     return problem;
   }
 
-  private readonly sessionFor: SessionFor = (machine, token, commands) => {
-    const owner = this.owners.get(this.ownerName(machine, token));
-    const node = this.nodes.leaders.of(machine);
-    return owner && hasRoom(owner, node, machine, commands) ? owner.session : undefined;
-  };
-
-  /** Gives each command without a key a ticket, in a session that it opens if necessary. */
-  private async number(flight: Flight, exchange: Exchange): Promise<Problem | undefined> {
-    const { token, node, machine } = exchange;
-    const name = this.ownerName(machine, token);
-    const owner = this.owners.get(name) ?? { node, machine };
-    this.owners.delete(name);
-    this.owners.set(name, owner);
-    trim(this.owners, MAX_SESSIONS); // their sessions are left to expire
-    const commands = flight.attempts.length;
-    // A flight that follows another was taken for the present session, and must stay in that.
-    while (!owner.session || !(flight.after || hasRoom(owner, node, machine, commands))) {
-      const problem = await (owner.opening ??= open(owner, exchange));
-      if (problem) return problem;
+  private deliver(attempt: Attempt, got: Answer, { node, origin }: Exchange): void {
+    const { call, flight } = attempt;
+    if (!flight) return; // Waits has queued it again
+    const { lane, trip } = flight;
+    if (isProgress(got)) this.slots.noteAnswer(lane, flight);
+    else extendDeadline(attempt, flight);
+    if (got instanceof Problem) {
+      call.machine.noteError(origin.sent, got);
+      if (got.isTransient) this.nodes.leave(node, lane.machine, got, call.isLocal);
+      if (got.rejectsToken && trip?.isShared) {
+        // A proxy or the program's fetch may turn the header into a token that the node accepts.
+        call.isAlone = true;
+        got = got.with({ isOfSharing: true, rejectsToken: false });
+      }
+    } else {
+      call.machine.note(origin, got.index);
+      call.ticket?.session.touch(flight.token);
     }
-    owner.node = node;
-    owner.session.number(flight.unanswered.filter(needsTicket).map(({ call }) => call), token);
-    return undefined;
-  }
-
-  private ownerName(machine: Machine, token: string): string {
-    if (token !== this.parsed.token) {
-      // No token has a space, so none can pass for the login of another.
-      this.parsed = { token, login: hasClaims(token) ? `jwt ${loginOf(token)}` : token };
-    }
-    return `${machine.path} ${this.parsed.login}`;
+    answer(attempt, got);
+    if (trip?.isShared && flight.isAnswered) this.land(flight);
   }
 }
 
-/** Reports whether an owner's session takes so many new commands at a node. */
-function hasRoom(owner: Owner, node: Node, machine: Machine, commands: number): boolean {
-  const { session } = owner;
-  if (!session || session.stamp < machine.forgottenAt) return false;
-  // A node that states no history may be too old for the session of another.
-  const isPeer = node.history !== undefined && node.history.id === owner.node.history?.id;
-  return (node === owner.node || isPeer) && session.hasRoom(commands, isPeer);
+/** Lets the queued attempts with a rejected token get a new one, without an upload in vain. */
+function rejectQueued({ lane, token }: Flight, rejection: Problem): void {
+  const problem = rejection.with({ outcome: "unsent", isOfOtherCall: true });
+  for (const attempt of lane.attempts) {
+    const isQueued = !attempt.flight && !attempt.isAnswered;
+    if (!isQueued || attempt.token !== token) continue;
+    attempt.limit.extend(now() - attempt.queuedAt);
+    answer(attempt, problem);
+  }
 }
-
-const needsTicket = ({ call }: Attempt): boolean =>
-  call.kind === "command" && call.key === undefined && !call.ticket;
 
 /** Reports whether an attempt goes into its request. If not, it has its answer. */
 function markSent(attempt: Attempt): boolean {
@@ -366,23 +393,4 @@ function markSent(attempt: Attempt): boolean {
     "idempotency key; read the state before a repetition";
   answer(attempt, new Problem("key_forgotten", message, "unsent", 410));
   return false;
-}
-
-async function open(owner: Owner, exchange: Exchange): Promise<Problem | undefined> {
-  const old = owner.session;
-  owner.session = undefined;
-  const opened = await exchange.openSession(old?.isUnneeded ? old : undefined);
-  owner.opening = undefined;
-  if (opened instanceof Problem) return opened;
-  opened.touch(exchange.token);
-  [owner.session, owner.node] = [opened, exchange.node];
-  return undefined;
-}
-
-/** Ends an attempt, and its request if that goes on only for callers who have left. */
-function answer(attempt: Attempt, got: Answer): void {
-  attempt.isAnswered = true;
-  attempt.resolve(got);
-  const { flight } = attempt;
-  if (flight?.isAbandoned && flight.attempts.every((each) => each.isAnswered)) flight.limit.abort();
 }

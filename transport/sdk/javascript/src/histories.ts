@@ -102,7 +102,7 @@ export class Choice {
         // Node warns of a leak if a signal has many listeners.
         const own = new AbortController();
         onAbort(limit.signal, () => own.abort());
-        const problem = await node.probe(own.signal, NO_HISTORY.id);
+        const problem = await node.probe(own.signal, { history: NO_HISTORY.id });
         if (limit.signal.aborted) return;
         if (problem.outcome === "declined" || problem.status === 421) votes.set(node, node.history);
         done.add(node);

@@ -3,17 +3,22 @@
 import type { Address } from "./hosts.js";
 import { isFetchOfNode, startOnNode } from "./node-http.js";
 import type { ClientOptions } from "./options.js";
+import { isFetched, steer, watch } from "./steering.js";
 
 export interface Outgoing {
   method: string;
   path: string;
   body?: string;
   headers: Record<string, string>;
-  /** Where the modules of Node connect, if the URL has a name. */
+  /** Where it connects, if the URL has a name. */
   address?: Address;
   /** Is asked after the lookup of that address. If it says no, the request fails unsent. */
   mayConnect?: () => boolean;
+  /** The kept connections may lead to a node that cannot serve, and a balancer may know another. */
+  wantsNewConnection?: boolean;
 }
+
+export class RedirectError extends Error {}
 
 export interface Incoming {
   readonly status: number;
@@ -43,14 +48,14 @@ export function start(url: string, request: Outgoing, fetcher: ClientOptions["fe
   return isOnNode(fetcher) ? startOnNode(url, request, byFetch) : byFetch();
 }
 
-/** Reports whether requests go by the modules of Node. Only those can choose their address. */
+/** Reports whether requests go by the modules of Node. */
 export const isOnNode = (fetcher: ClientOptions["fetch"]): boolean => !fetcher && isFetchOfNode();
 
 /** Reads a response by lines, and calls hear for each part of its body. */
 export function replyOf(url: string, { status, headers, read }: Incoming, hear: () => void): Reply {
   // A redirect would turn a POST into a GET without its arguments. Browsers hide it as status 0.
   if (status === 0 || (status >= 300 && status < 400)) {
-    throw new Error("the answer is a redirect, which the client does not follow");
+    throw new RedirectError("the answer is a redirect, which the client does not follow");
   }
   const lines = async (take: (lines: string[]) => void): Promise<string> => {
     let rest = "";
@@ -72,14 +77,20 @@ export function replyOf(url: string, { status, headers, read }: Incoming, hear: 
 }
 
 function startByFetch(url: string, request: Outgoing, fetcher: ClientOptions["fetch"]): Transfer {
-  const { method, path, body, headers } = request;
+  const { method, path, body, address } = request;
   const limit = new AbortController();
   let reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
   let isRead = false;
   const send = async (): Promise<Incoming> => {
+    const watching = watch(url);
+    if (watching) await watching;
+    const [to, further] = address ? steer(url, address) : [url, {}];
+    const headers = { ...request.headers, ...further };
+    // fetch cannot choose a connection, but undici closes the one that it takes.
+    if (request.wantsNewConnection && isFetched(url)) headers.Connection = "close";
     // Cloudflare Workers refuse redirect: "error", and options such as cache and credentials.
     const init: RequestInit = { method, body, headers, redirect: "manual", signal: limit.signal };
-    const response = await (fetcher ?? fetch)(url + path, init);
+    const response = await (fetcher ?? fetch)(to + path, init);
     const read = async (take: (text: string) => void): Promise<void> => {
       reader = response.body?.getReader();
       for (const decoder = new TextDecoder(); !isRead; ) {

@@ -1,16 +1,15 @@
-// Lanes decide which attempts share a request, and when that may begin.
+// Lanes decide which attempts of a token form a batch, and when that may be sent.
 
 import type { Answer } from "./answers.js";
 import type { Limit } from "./limit.js";
 import type { Machine } from "./machines.js";
-import type { Node } from "./nodes.js";
 import { now } from "./platform.js";
 import type { Session } from "./sessions.js";
+import type { Trip } from "./trips.js";
 import type { Call } from "./wire.js";
 
 const MAX_BATCH_CALLS = 1024;
 const MAX_BATCH_LENGTH = 320 << 10; // in UTF-8, less than the 1 MiB that nginx takes by default
-const CALL_LENGTH = 100; // of a line, beside its name, arguments and key
 const EAGER_FLIGHTS = 2; // further calls wait for one of these, and so form a batch
 const MAX_BATCH_FLIGHTS = 16; // of a lane, so that its slow calls leave room for other lanes
 
@@ -18,6 +17,9 @@ const MAX_BATCH_FLIGHTS = 16; // of a lane, so that its slow calls leave room fo
 // MERGE_FACTOR times as many. So there are few requests, and a command is seldom sent again.
 const FEW_WAITS = 64;
 const MERGE_FACTOR = 8;
+
+/** The length of a line, beside its name, arguments and key. */
+export const CALL_LENGTH = 100;
 
 /** After this time, no call waits for a flight merely to form a batch. */
 export const SLOW_SECONDS = 0.05;
@@ -41,24 +43,31 @@ export class Attempt {
   ) {}
 }
 
-/** A request with its attempts, which have the same token. */
+/** A batch of attempts, which have the same token. */
 export class Flight {
   readonly began = now();
-  readonly limit = new AbortController();
-  /** The caller of an attempt has left, so the response may go on after all have their answers. */
-  isAbandoned = false;
   /** The time of the last answer to a call of this flight, or of an earlier one of its lane. */
   answeredAt = 0;
-  /** Where it has gone. */
-  node: Node | undefined;
+  /** Its request. */
+  trip: Trip | undefined = undefined;
 
   /** after is the number of the command that its first must follow, in their session; 0: none. */
-  constructor(public attempts: Attempt[], readonly token: string, readonly after = 0) {
+  constructor(
+    readonly lane: Lane,
+    public attempts: Attempt[],
+    readonly token: string,
+    readonly length: number,
+    readonly after: number,
+  ) {
     for (const attempt of attempts) attempt.flight = this;
   }
 
   get unanswered(): Attempt[] {
     return this.attempts.filter((attempt) => !attempt.isAnswered);
+  }
+
+  get isAnswered(): boolean {
+    return this.attempts.every((attempt) => attempt.isAnswered);
   }
 }
 
@@ -72,7 +81,7 @@ export function extendDeadline(attempt: Attempt, { answeredAt }: Lane | Flight):
   attempt.queuedAt = answeredAt;
 }
 
-/** Collects the attempts for one request. */
+/** Collects the attempts for one flight. */
 export class Batch {
   readonly attempts: Attempt[] = [];
   private length = 0;
@@ -95,16 +104,26 @@ export class Batch {
     return true;
   }
 
-  flight(after = 0): Flight | undefined {
+  flight(lane: Lane, after = 0): Flight | undefined {
     const first = this.attempts[0];
-    return first && new Flight(this.attempts, first.token, after);
+    return first && new Flight(lane, this.attempts, first.token, this.length, after);
   }
 }
 
 /** Returns the session in which so many new commands with a token would get their tickets. */
 export type SessionFor = (machine: Machine, token: string, commands: number) => Session | undefined;
 
-/** Attempts that can share requests. A lane exists while it has attempts or flights. */
+/** The lanes of one machine and kind of call. Their flights can share a request. */
+export class Road {
+  /** By token, or for commands by user. */
+  readonly lanes = new Map<string, Lane>();
+  /** The lanes that have got attempts since a request has last looked for company there. */
+  readonly due = new Set<Lane>();
+
+  constructor(readonly name: string) {}
+}
+
+/** Attempts that can form batches. A lane exists while it has attempts or flights. */
 export abstract class Lane {
   readonly flights = new Set<Flight>();
   /** Its node has no batches. */
@@ -118,14 +137,27 @@ export abstract class Lane {
   timer: ReturnType<typeof setTimeout> | undefined;
 
   /** Its flights count for the account, which is by default the name of its machine. */
-  constructor(readonly name: string, readonly machine: Machine, readonly account = machine.name) {}
+  constructor(
+    readonly road: Road,
+    readonly key: string,
+    readonly machine: Machine,
+    readonly account = machine.name,
+  ) {}
 
   abstract get isEmpty(): boolean;
+
+  /** The attempts that are in no flight, and perhaps others. */
+  abstract get attempts(): Iterable<Attempt>;
 
   abstract add(attempt: Attempt): void;
 
   /** Returns the next flight, if one may begin. */
   abstract take(sessionFor: SessionFor): Flight | undefined;
+
+  /** Undoes take. */
+  putBack(flight: Flight): void {
+    for (const attempt of flight.attempts) attempt.flight = undefined;
+  }
 
   /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
   hasSlot(): boolean {
@@ -147,6 +179,10 @@ export class Queue extends Lane {
     return this.queue.length === 0;
   }
 
+  get attempts(): Iterable<Attempt> {
+    return this.queue;
+  }
+
   add(attempt: Attempt): void {
     this.queue.push(attempt);
   }
@@ -159,7 +195,12 @@ export class Queue extends Lane {
       taken++;
     }
     this.queue.splice(0, taken);
-    return batch.flight();
+    return batch.flight(this);
+  }
+
+  override putBack(flight: Flight): void {
+    super.putBack(flight);
+    this.queue.unshift(...flight.attempts);
   }
 }
 
@@ -168,12 +209,12 @@ export class Singles extends Queue {
   override readonly isSingle = true;
 
   constructor(
-    name: string,
+    road: Road,
     machine: Machine,
     override readonly isWaiting: boolean,
     account?: string,
   ) {
-    super(name, machine, account);
+    super(road, "", machine, account);
   }
 
   override hasSlot(): boolean {
@@ -204,7 +245,7 @@ export class Waits extends Queue {
       this.queue = batch.attempts;
       for (const attempt of rest) [attempt.flight, attempt.queuedAt] = [undefined, now()];
       flight.attempts = [];
-      flight.limit.abort();
+      flight.trip?.limit.abort();
       this.flights.delete(flight);
     }
   }

@@ -23,6 +23,7 @@ interface Agent {
 
 interface Request {
   readonly socket: { readonly connecting?: boolean } | null;
+  readonly writableFinished: boolean;
   on(event: "error", listener: (error: Error) => void): void;
   end(body?: string): void;
   destroy(): void;
@@ -42,8 +43,10 @@ const host = globalThis as {
   [key: symbol]: object | undefined;
 };
 
-const FETCH_DISPATCHER = Symbol.for("undici.globalDispatcher.1");
-let checked = { fetch: undefined as unknown, dispatcher: undefined as unknown, isOfNode: false };
+// undici 8 keeps its dispatcher in the second symbol, and a wrapper of that in the first.
+const FIRST_DISPATCHER = Symbol.for("undici.globalDispatcher.1");
+const SECOND_DISPATCHER = Symbol.for("undici.globalDispatcher.2");
+let checked: { fetch?: unknown; first?: object; second?: object; isOfNode?: boolean } = {};
 
 /**
  * Reports whether the global fetch is that of Node, as it comes. Tests, tracers and frameworks
@@ -51,18 +54,30 @@ let checked = { fetch: undefined as unknown, dispatcher: undefined as unknown, i
  * program's own gives it a proxy or certificates.
  */
 export function isFetchOfNode(): boolean {
-  const { fetch, [FETCH_DISPATCHER]: dispatcher } = host;
-  if (fetch !== checked.fetch || dispatcher !== checked.dispatcher) {
-    const isOfNode = /internal\/deps\/undici|lazyUndici\(\)/.test(String(fetch));
-    checked = { fetch, dispatcher, isOfNode: isOfNode && (!dispatcher || isPlain(dispatcher)) };
+  const { fetch, [FIRST_DISPATCHER]: first, [SECOND_DISPATCHER]: second } = host;
+  if (fetch !== checked.fetch || first !== checked.first || second !== checked.second) {
+    const isWrapper = second !== undefined && first?.constructor.name === "Dispatcher1Wrapper";
+    const arePlain = isPlain(second) && (isWrapper || isPlain(first));
+    const isOfNode = /internal\/deps\/undici|lazyUndici\(\)/.test(String(fetch)) && arePlain;
+    checked = { fetch, first, second, isOfNode };
   }
-  return checked.isOfNode;
+  return checked.isOfNode === true;
 }
 
-function isPlain(dispatcher: object): boolean {
-  const key = Object.getOwnPropertySymbols(dispatcher).find((s) => s.description === "options");
-  const options = key && (dispatcher as Record<symbol, { connect?: unknown } | undefined>)[key];
-  return dispatcher.constructor.name === "Agent" && !options?.connect;
+/** Reports whether a dispatcher is missing, or is an Agent that connects and sends as any does. */
+function isPlain(dispatcher: object | undefined): boolean {
+  if (!dispatcher) return true;
+  const field = (name: string): unknown => {
+    const key = Object.getOwnPropertySymbols(dispatcher).find((s) => s.description === name);
+    return key && Reflect.get(dispatcher, key);
+  };
+  const options = field("options") as { connect?: unknown } | undefined;
+  const factory = field("factory") as { name: string } | undefined;
+  const hasOwnFactory = factory !== undefined && !factory.name.startsWith("defaultFactory");
+  const isIntercepted =
+    Reflect.get(dispatcher, "dispatch") !== Object.getPrototypeOf(dispatcher)?.dispatch;
+  const isChanged = Boolean(options?.connect) || hasOwnFactory || isIntercepted;
+  return dispatcher.constructor.name === "Agent" && !isChanged;
 }
 
 /**
@@ -94,6 +109,7 @@ class Pool {
     const { agent } = this;
     this.lastUsed = now();
     this.check();
+    if (outgoing.wantsNewConnection) this.closeIdle();
     if (!this.watch) {
       this.watch = setInterval(() => this.check(), 1000 * WATCH_SECONDS);
       (this.watch as { unref?(): void }).unref?.();
@@ -209,6 +225,7 @@ function send(pool: Pool, to: URL, outgoing: Outgoing): Transfer {
       message.on("end", () => {
         isOver = true;
         idleSince.set(socket, now());
+        if (!request.writableFinished) request.destroy(); // the rest of the body is not wanted
         resolve();
       });
       message.on("data", (text) => {

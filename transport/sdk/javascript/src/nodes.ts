@@ -10,11 +10,15 @@ import type { ClientOptions } from "./options.js";
 import { ofOwnFetch } from "./outcomes.js";
 import { delayOf, isUnreached, now, onAbort, randomId } from "./platform.js";
 import { SILENT_SECONDS, Search } from "./search.js";
+import { isFetched } from "./steering.js";
+import { Uploads } from "./uploads.js";
 
 const OLD_SECONDS = 60; // after which a node without batches or order is asked for them again
 const RECHECK_SECONDS = 1; // between two probes of a node that is down
 const PROBE_SECONDS = 2; // for the answer to one
 const SHARED_SECONDS = 60; // for which an address counts as shared after its id has changed
+const ALONE_SECONDS = 600; // after an address has refused a request of several users
+const LEADERLESS_ERRORS = ["unavailable", "timeout"];
 
 type Fields = Record<string, string>;
 
@@ -55,6 +59,13 @@ export class Node {
   history: History | undefined;
   /** Its id in the cluster, as it has last stated it. Gateways and older nodes state none. */
   raftId: string | undefined;
+  /** Its last answer to a batch has said that it takes those of several users in one request. */
+  hasBatches = false;
+  /** See Outgoing. */
+  wantsNewConnection = false;
+  readonly uploads =
+    new Uploads(async (signal, seconds) => !(await this.probe(signal, { seconds })).isSilence);
+  private aloneUntil = 0;
   private sharedUntil = 0;
   private recheckAt = 0;
   private unnamedUntil = 0;
@@ -92,6 +103,11 @@ export class Node {
   /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
   get takesHistory(): boolean {
     return this.history !== undefined || isOnNode(this.fetcher);
+  }
+
+  /** Whether its requests are known to use the network. The option fetch may do anything. */
+  get isOnLink(): boolean {
+    return !this.fetcher || isFetched(this.url);
   }
 
   /** Returns the URL of a machine's path, and the address, for a message. */
@@ -136,6 +152,15 @@ export class Node {
     this.unnamedUntil = now() + OLD_SECONDS;
   }
 
+  /** Whether the batches of several users may share a request. */
+  get mayShare(): boolean {
+    return this.hasBatches && now() >= this.aloneUntil;
+  }
+
+  markAlone(): void {
+    this.aloneUntil = now() + ALONE_SECONDS;
+  }
+
   markDown(): void {
     if (!this.isDown) this.recheckAt = now() + RECHECK_SECONDS;
     this.isDown = true;
@@ -164,10 +189,10 @@ export class Node {
   }
 
   /** Sends an empty batch, which a node refuses by itself. */
-  probe(signal: AbortSignal, history?: string): Promise<Problem> {
+  probe(signal: AbortSignal, changes?: Partial<Request>): Promise<Problem> {
     const [headers, seconds] = [headersFor("", PROBE_SECONDS), PROBE_SECONDS];
     const request = { method: "POST", machine: "", path: "/batch", body: "", headers, seconds };
-    return this.transfer({ ...request, history }, signal, problemOf);
+    return this.transfer({ ...request, ...changes }, signal, problemOf);
   }
 
   /**
@@ -263,24 +288,32 @@ export class Node {
     const { seconds, firstSeconds = seconds } = request;
     if (signal.aborted) return lost(this.describe(machine), "the request was cancelled");
     const headers = history ? { ...request.headers, "Raft-History": history } : request.headers;
-    const { address } = this;
-    const outgoing = { method, path: machine + path, body, headers, address, mayConnect };
+    const { address, wantsNewConnection } = this;
+    if (body) this.wantsNewConnection = false;
+    const outgoing =
+      { method, path: machine + path, body, headers, address, mayConnect, wantsNewConnection };
     const { response, abort } = start(request.url ?? this.url, outgoing, this.fetcher);
-    let timer = setTimeout(abort, delayOf(Math.min(firstSeconds, seconds)));
-    const hear = (): void => {
+    const quiet = Math.min(firstSeconds, seconds);
+    let timer = setTimeout(abort, delayOf(quiet));
+    const hear = (next = seconds): void => {
       clearTimeout(timer);
-      timer = setTimeout(abort, delayOf(seconds));
+      timer = setTimeout(abort, delayOf(next));
     };
+    const upload = this.uploads.add(body?.length ?? 0, quiet, () => hear(quiet));
     if (signal.aborted) abort(); // the caller's own fetch has run meanwhile
     else signal.addEventListener("abort", abort);
     try {
       const incoming = await response;
-      if (firstSeconds < seconds) hear();
+      if (upload) this.uploads.remove(upload, incoming.status < 500);
+      hear();
       this.learn(incoming);
       const got = await read(replyOf(this.describe(machine), incoming, hear));
-      if (got instanceof Problem && got.status === 421) this.history ??= historyIn(got.message);
-      if (got instanceof Problem && got.wrongUrl !== undefined) this.wrongAt = now();
-      return got;
+      if (!(got instanceof Problem)) return got;
+      if (got.status === 421) this.history ??= historyIn(got.message);
+      if (got.wrongUrl !== undefined) this.wrongAt = now();
+      // A program's fetch may add its credentials only to a URL that has the name.
+      const mayLackName = address && !headers.Authorization && !isOnNode(this.fetcher);
+      return got.status === 401 && mayLackName ? got.with({ status: 0 }) : got;
     } catch (error) {
       const problem = lost(this.describe(machine), error);
       if (problem.wrongUrl !== undefined) {
@@ -295,6 +328,7 @@ export class Node {
       return this.fetcher ? ofOwnFetch(problem) : problem;
     } finally {
       abort(); // or the rest of the body would hold the connection
+      if (upload) this.uploads.remove(upload, false);
       clearTimeout(timer);
       signal.removeEventListener("abort", abort);
     }
@@ -312,14 +346,23 @@ export class Node {
   }
 }
 
+type Addresses = readonly (Address | undefined)[];
+
 const NO_ADDRESSES = [undefined];
+
+/** Returns the name, and then its addresses. fetch has most likely chosen the first of those. */
+const behindName = ([first, ...others]: Addresses): Addresses =>
+  others.length > 0 ? [undefined, ...others, first] : NO_ADDRESSES;
 
 /** A URL of the client, with a node for each of its addresses. */
 interface Endpoint {
   readonly url: string;
   /** Undefined until requests go by the modules of Node, and null if the URL has no name. */
   host?: Host | null;
-  addresses: readonly (Address | undefined)[];
+  /** The host, once a request has failed at the address that fetch has chosen. */
+  failedHost?: Host;
+  /** Those of the host from which nodes were made. */
+  addresses: Addresses;
   nodes: readonly Node[];
 }
 
@@ -329,7 +372,8 @@ interface Endpoint {
  * answer is down for all machines; an error that it reports moves only that machine.
  *
  * Each address of a name is a node. Until its first lookup, a URL has one node, which then takes
- * the first address. A URL that fetch resolves stays one node.
+ * the first address. A URL that fetch resolves stays one node until that fails. On Node, its
+ * addresses are then further nodes.
  */
 export class Nodes {
   readonly leaders: Leaders;
@@ -403,6 +447,8 @@ export class Nodes {
   /** Moves a machine to another node, unless another failure has already done so. */
   leave(node: Node, machine: Machine, problem: Problem, isOfLocalRead = false): void {
     if (problem.wasIdle) return;
+    if (LEADERLESS_ERRORS.includes(problem.error)) node.wantsNewConnection = true;
+    if (problem.wrongUrl === undefined && problem.error !== "busy") this.spread(node);
     this.leaders.leave(node, machine, problem);
     node.address?.host.doubt();
     const isDown = (problem.isSilence || problem.error === "other_history") && this.all.length > 1;
@@ -411,6 +457,14 @@ export class Nodes {
     if (machine.isOwn) return;
     if (isOfLocalRead && this.ofLocalReads(machine) === node) machine.skips++;
     for (let n = this.all.length; n > 0 && this.of(machine) === node; n--) machine.place++;
+  }
+
+  /** Lets the addresses of a name stand in for the node that fetch has chosen. */
+  private spread({ url, address }: Node): void {
+    const endpoint = this.endpoints.find((each) => each.url === url);
+    if (!endpoint || address || !isFetched(url)) return;
+    endpoint.failedHost ??= hostOf(url);
+    endpoint.failedHost?.recheck();
   }
 
   private advance(node: Node): void {
@@ -425,14 +479,16 @@ export class Nodes {
     const mayChoose = isOnNode(this.fetcher);
     for (const endpoint of this.endpoints) {
       if (mayChoose && endpoint.host === undefined) endpoint.host = hostOf(endpoint.url) ?? null;
-      const addresses = mayChoose && endpoint.host ? endpoint.host.addresses : NO_ADDRESSES;
-      if (addresses !== endpoint.addresses) this.setAddresses(endpoint, addresses);
+      const host = mayChoose ? endpoint.host : endpoint.failedHost;
+      const addresses = host?.addresses ?? NO_ADDRESSES;
+      if (addresses !== endpoint.addresses) this.setAddresses(endpoint, addresses, mayChoose);
     }
   }
 
-  private setAddresses(endpoint: Endpoint, addresses: Endpoint["addresses"]): void {
+  private setAddresses(endpoint: Endpoint, addresses: Addresses, mayChoose: boolean): void {
     const { url, nodes: old } = endpoint;
-    const nodes = addresses.map((address) => old.find((node) => node.address === address) ??
+    const nodes = (mayChoose ? addresses : behindName(addresses)).map((address) =>
+      old.find((node) => node.address === address) ??
       new Node(++this.lastId, url, address, this.fetcher, this.newSearch, this.choice));
     Object.assign(endpoint, { addresses, nodes });
     this.nodes = this.endpoints.flatMap((each) => each.nodes);

@@ -12,7 +12,7 @@ export interface ClientOptions {
   /** A function is called for each call and most retries, so let it return a cached token. */
   token?: Token;
   machine?: string;
-  /** The time that a node has to answer: 5 by default, at most 60. */
+  /** The time that a node has to answer, without the upload: 5 by default, at most 60. */
   attempt?: number;
   /**
    * A call ends after this time, plus its `wait`. 0 makes one attempt. The default is 20, without

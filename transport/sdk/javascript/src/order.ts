@@ -34,6 +34,10 @@ export class Sequence extends Lane {
     return this.calls.size === 0;
   }
 
+  get attempts(): Iterable<Attempt> {
+    return this.calls.values();
+  }
+
   /** A further attempt of a command keeps its place. */
   add(attempt: Attempt): void {
     this.calls.set(attempt.call, attempt);
@@ -82,7 +86,7 @@ export class Sequence extends Lane {
       if (!batch.add(attempt)) break;
       session ??= own;
     }
-    return batch.flight(before?.ticket?.seq);
+    return batch.flight(this, before?.ticket?.seq);
   }
 }
 

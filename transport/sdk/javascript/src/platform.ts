@@ -8,11 +8,13 @@ const host = globalThis as {
   };
 };
 
+export const isNode = Boolean(host.process?.versions?.node);
+
 /**
  * A page has one user and six connections to a node. A server may have many of both, and one that
  * renders pages may have a document too.
  */
-export const isBrowser = !host.process?.versions?.node && "location" in globalThis &&
+export const isBrowser = !isNode && "location" in globalThis &&
   ("document" in globalThis || "importScripts" in globalThis);
 
 export const isWindows = (): boolean => host.process?.platform === "win32";

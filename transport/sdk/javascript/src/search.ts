@@ -2,6 +2,7 @@
 
 import { problemOf } from "./answers.js";
 import type { Node, Request } from "./nodes.js";
+import { now, sleep } from "./platform.js";
 
 /** After this time without a response, the other nodes are asked. */
 export const SILENT_SECONDS = 0.2;
@@ -9,6 +10,11 @@ const HEARD_SECONDS = 1.5; // for a node that has been heard, as leaving it ends
 
 // The node itself is asked first, so that one which is only busy with the request is kept.
 const HEAD_START = 0.25; // of that time
+
+// An upload may fill the link, and the node's question may need a new connection. So the node then
+// gets further time: for one lost packet, and a multiple of the time that the other node has taken.
+const LOSS_SECONDS = 1;
+const SLOW_LINK_FACTOR = 8;
 
 /** Watches the requests to a node until one has a response. It sends nothing if that is quick. */
 export class Search {
@@ -65,7 +71,11 @@ export class Search {
     this.asked.add(node);
     const request = { ...this.model, method: "POST", path: "/batch", body: "", history: undefined };
     this.limit ??= new AbortController();
-    const problem = await node.transfer(request, this.limit.signal, problemOf);
+    const [{ signal }, began] = [this.limit, now()];
+    const problem = await node.transfer(request, signal, problemOf);
+    if (node !== this.node && this.node.uploads.areUnderWay) {
+      await sleep(LOSS_SECONDS + SLOW_LINK_FACTOR * (now() - began), [signal]);
+    }
     const isOfNode = problem.outcome === "declined" && !node.isStranger;
     if (this.hasEnded || !isOfNode || problem.isTransient || problem.wrongUrl !== undefined) return;
     this.end();

@@ -3,7 +3,7 @@ import type { Caller } from "./caller.js";
 import type { Identities } from "./identities.js";
 import type { Settings, Token } from "./options.js";
 import { delayOf, isBrowser, onAbort } from "./platform.js";
-import { loginOf, userOf } from "./users.js";
+import { loginOf, remembered, userOf } from "./users.js";
 
 // How often a page with streams asks its token function, which cannot announce a logout.
 const POLL_SECONDS = 0.5;
@@ -188,8 +188,10 @@ function ask(source: () => unknown, seconds: number): Asked {
   }
 }
 
+const isAscii = remembered((token) => /^[!-~]*$/.test(token));
+
 function checked(token: unknown): string | Problem {
   const text = typeof token === "string" ? token.trim() : token ?? "";
-  if (typeof text === "string" && /^[!-~]*$/.test(text)) return text;
+  if (typeof text === "string" && isAscii(text)) return text;
   return new Problem("no_token", "the token has spaces or is not ASCII text", "unsent", 400);
 }

@@ -2,12 +2,13 @@
 
 const RENEWED_CLAIMS = ["iat", "exp", "nbf", "jti"];
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const MAX_TOKENS = 4096; // whose results are kept
 
 /**
  * Returns a text that is equal for the tokens of one user. Nothing is verified, so it must not give
  * one token the rights of another. A token of an unknown form is a user of its own.
  */
-export function userOf(token: string): string {
+export const userOf = remembered((token) => {
   if (/^tl\..*\./.test(token)) return token.slice(0, token.lastIndexOf(".") + 1); // tl.USER.RANDOM
   const [, claims, ...rest] = token.split(".");
   if (!claims || rest.length !== 1) return token;
@@ -17,12 +18,25 @@ export function userOf(token: string): string {
   } catch {
     return token;
   }
-}
+});
 
 /** Returns a text that is equal for a token and its mere renewals. */
-export function loginOf(token: string): string {
+export const loginOf = remembered((token) => {
   if (!hasClaims(token)) return userOf(token);
-  return JSON.stringify([...claimsOf(token)].filter(([name]) => !RENEWED_CLAIMS.includes(name)));
+  const lasting = [...claimsOf(token)].filter(([name]) => !RENEWED_CLAIMS.includes(name));
+  return `jwt ${JSON.stringify(lasting)}`;
+});
+
+/** Keeps the results of a function of tokens. Reading a JWT costs more than the rest of a call. */
+export function remembered<T>(parse: (token: string) => T): (token: string) => T {
+  const known = new Map<string, T>();
+  return (token) => {
+    let result = known.get(token);
+    if (result !== undefined) return result;
+    if (known.size >= MAX_TOKENS) known.clear();
+    known.set(token, (result = parse(token)));
+    return result;
+  };
 }
 
 /** Reports whether a token is a JSON Web Token with a subject. */

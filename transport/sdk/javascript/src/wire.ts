@@ -11,10 +11,24 @@ import type { Sequence } from "./order.js";
 import { ofBatch } from "./outcomes.js";
 import { type Moment, now } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
+import { remembered } from "./users.js";
 import { decode, quote } from "./values.js";
 
 // The member with the result, for each method of a request about a machine.
 const MANAGED: Record<string, string> = { PUT: "created", GET: "id", DELETE: "dropped" };
+
+// The statuses of a shared request that do not show that its address refuses such requests.
+const PASSING_STATUSES = [408, 421, 429, 502, 503, 504];
+
+/** The calls of one token in a request. They agree in their session. */
+export interface Part {
+  readonly token: string;
+  readonly calls: Call[];
+  /** See Flight. */
+  readonly after: number;
+}
+
+type Deliver = (position: number, answer: Answer) => void;
 
 /** The answer that opens a session. */
 interface Opened {
@@ -47,6 +61,10 @@ export class Call {
   timesEarly = 0;
   /** The most calls that may be in its request. */
   maxBatch = Infinity;
+  /** A request that it has shared with other users has failed, so it shares no other. */
+  isAlone = false;
+  /** Its last request was answered with 401. */
+  wasRejected = false;
   /** Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result. */
   obstacle: Problem | undefined;
   /** The history of the machine from which its at_least comes. */
@@ -96,7 +114,7 @@ export class Call {
   }
 }
 
-/** Sends requests to a node for one user and machine, until a signal is aborted. */
+/** Sends requests to a node for one machine, with a token, until a signal is aborted. */
 export class Exchange {
   /** Of the last response. */
   origin: Origin = { sent: 0 };
@@ -137,27 +155,47 @@ export class Exchange {
     return typeof answer === "string";
   }
 
-  /** Delivers answers as they arrive. The calls agree in session, history and isLocal. */
-  batch(
-    calls: readonly Call[],
-    follows: number,
-    deliver: (position: number, answer: Answer) => void,
-  ): Promise<Problem | undefined> {
-    const session = calls.find((call) => call.ticket)?.ticket?.session;
-    const lines = calls.map((call) => call.line());
-    if (session) {
-      const after = session.isOrdered ? follows : undefined;
-      lines.unshift(JSON.stringify({ session: session.name, done: session.done, after }));
-    }
+  /** Delivers answers as they arrive. The calls agree in history and isLocal. */
+  batch(part: Part, deliver: Deliver): Promise<Problem | undefined> {
+    const { calls } = part;
     const wait = calls[0]?.kind === "await" ? Math.max(...calls.map((call) => call.wait)) : 0;
-    const request = this.request("/batch", lines.join("\n"), wait);
-    const { history, isLocal } = calls[0] as Call;
+    const request = this.request("/batch", linesOf(part, false), wait);
+    return this.sendCalls(request, calls[0] as Call, deliver, async (reply) =>
+      ofBatch(await problemOf(reply)).with({ calls: calls.length }));
+  }
+
+  /**
+   * Is batch for the parts of several users, by an exchange without a token. A refusal of the whole
+   * request concerns no user, so it becomes a problem with isOfSharing.
+   */
+  async batches(parts: readonly Part[], deliver: Deliver): Promise<Problem | undefined> {
+    const request = this.request("/batches", parts.map((part) => linesOf(part, true)).join("\n"));
+    let [isRefused, isCrowded] = [false, false];
+    const first = parts[0]?.calls[0] as Call;
+    const got = await this.sendCalls(request, first, deliver, async (reply) => {
+      const problem = await problemOf(reply);
+      isRefused = !PASSING_STATUSES.includes(reply.status);
+      isCrowded = reply.status === 429 || problem.error === "busy"; // perhaps with strangers
+      return ofBatch(problem);
+    });
+    if (got?.isRedirect) isRefused = true;
+    if (isRefused) this.node.markAlone();
+    if (!got || !(isRefused || isCrowded)) return got;
+    return new Problem("no_answer", got.message, got.outcome).with({ isOfSharing: true });
+  }
+
+  /** Sends lines of calls that are like one call. refuse reads a response that has no answers. */
+  private sendCalls(
+    request: Request,
+    { history, isLocal }: Call,
+    deliver: Deliver,
+    refuse: (reply: Reply) => Promise<Problem>,
+  ): Promise<Problem | undefined> {
     if (history && this.node.takesHistory) request.headers["Raft-Machine-History"] = history;
     return this.send(request, isLocal, async (reply) => {
       const isBatch = reply.headers.get("Content-Type")?.startsWith("application/x-ndjson");
-      if (reply.status !== 200 || !isBatch) {
-        return ofBatch(await problemOf(reply)).with({ calls: calls.length });
-      }
+      if (reply.status !== 200 || !isBatch) return refuse(reply);
+      this.node.hasBatches = reply.headers.get("Raft-Batches") === "1";
       await reply.lines((lines) => {
         for (const text of lines.filter(Boolean)) {
           const line = decode(text) as { call: number } & (Result | ErrorLine);
@@ -227,4 +265,16 @@ export class Exchange {
     const machine = this.machine.path;
     return { method: "POST", machine, path, body, headers, seconds: this.attempt + 1 + wait };
   }
+}
+
+const quoteToken = remembered(quote);
+
+/** Returns the lines of a part. In a shared request, the first has the token. */
+function linesOf({ token, calls, after }: Part, isShared: boolean): string {
+  const session = calls.find((call) => call.ticket)?.ticket?.session;
+  const head = isShared ? [`"token":${quoteToken(token)}`] : [];
+  if (session) head.push(`"session":${quote(session.name)},"done":${session.done}`);
+  if (session?.isOrdered) head.push(`"after":${after}`);
+  const lines = calls.map((call) => call.line()).join("\n");
+  return head.length > 0 ? `{${head.join(",")}}\n${lines}` : lines;
 }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { Socket } from "node:net";
+import { Socket, createServer as createRawServer } from "node:net";
 import test from "node:test";
 import { promisify } from "node:util";
 import { Client } from "tidelock";
@@ -110,6 +110,44 @@ test("a fetch that the program has changed is used", async (t) => {
   }
 });
 
+test("the dispatchers of undici 8 are told from a program's own", async (t) => {
+  const { url } = await serve(t, tellAgent);
+  const ask = `console.log(await new Client("${url}").query("a") === "tidelock");`;
+  // As setGlobalDispatcher in lib/global.js of undici 8.
+  const before = `await fetch("${url}");
+    const [first, second] = [1, 2].map((n) => Symbol.for("undici.globalDispatcher." + n));
+    const plain = globalThis[second] || globalThis[first], Agent = plain.constructor;
+    const set = (agent) => {
+      globalThis[second] = agent;
+      globalThis[first] = new (class Dispatcher1Wrapper { dispatch(...all) { return agent.dispatch(...all); } })();
+    };
+    const dispatch = (...all) => plain.dispatch(...all);`;
+  for (const [agent, want] of [
+    ["plain", "true"],
+    ["new Agent({ connect: { timeout: 1e5 } })", "false"],
+    ["new (class ProxyAgent extends Agent {})()", "false"],
+    ["new Proxy(plain, { get: (to, key) => (key === 'dispatch' ? dispatch : to[key]) })", "false"], // compose
+  ]) {
+    assert.equal(await run(`${before} set(${agent})`, ask), want, agent);
+  }
+});
+
+test("a response that ends before its request closes the connection", async (t) => {
+  const server = createRawServer((socket) => {
+    t.after(() => socket.destroy());
+    socket.on("error", () => undefined).once("data", () => {
+      socket.pause().write("HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n");
+    });
+  });
+  t.after(() => server.close());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const [client, connected] = [new Client(`http://127.0.0.1:${server.address().port}`), once(server, "connection")];
+  await assert.rejects(client.query("a", ["x".repeat(14 << 20)]), { code: "too_large" });
+  const [socket] = await connected;
+  await new Promise((resolve) => socket.resume().on("close", resolve));
+  assert.ok(socket.bytesRead < 14 << 20);
+});
+
 test("text in place of TLS does not prove that a command is unsent", async (t) => {
   const { url } = await serve(t, tellAgent);
   const call = (to) => new Client(to, { timeout: 0, attempt: 30 }).call("a", [], { key: "k" });
@@ -138,6 +176,37 @@ for (const [way, fetch] of Object.entries(ways)) {
       await assert.rejects(connect(url).call("a"), { name: "Unknown", message: /redirect/ });
     }
     assert.equal(target.sockets.length, 0);
+  });
+
+  test(`${way} skips informational responses`, async (t) => {
+    let count = 0;
+    const { url } = await serve(t, ({ socket }, response) => {
+      socket.write("HTTP/1.1 102 Processing\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n");
+      answer(response, ++count);
+    });
+    for (const want of [1, 2, 3]) assert.equal(await connect(url).query("a"), want);
+  });
+
+  test(`${way} gives no call the late answer of a cancelled one`, async (t) => {
+    const limit = new AbortController();
+    let late;
+    const server = await serve(t, (_, response) => {
+      if (late) return [answer(late, "late"), answer(response, "own")];
+      late = response;
+      return limit.abort();
+    });
+    const client = connect(server.url);
+    await assert.rejects(client.query("a", [], { signal: limit.signal }), { name: "AbortError" });
+    assert.equal(await client.query("b"), "own");
+  });
+
+  test(`${way} gets a new connection from a balancer after unavailable`, async (t) => {
+    const line = { call: 0, error: "unavailable", status: 503, outcome: "declined" };
+    const server = await serve(t, ({ socket }, response) => {
+      if (server.sockets.indexOf(socket) > 1) answer(response, 1);
+      else response.writeHead(200, TYPE).end(`${JSON.stringify(line)}\n`);
+    });
+    assert.equal(await connect(server.url, { timeout: 30 }).query("a"), 1);
   });
 
   test(`${way} joins characters and lines that arrive in parts`, async (t) => {

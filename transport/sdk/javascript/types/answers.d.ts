@@ -36,6 +36,12 @@ export declare class Problem {
     isBlocked: boolean;
     /** A node or a proxy has answered 401. */
     rejectsToken: boolean;
+    /** The call was not sent, because another call with its token was answered with 401. */
+    isOfOtherCall: boolean;
+    /** A proxy has answered with a redirect. */
+    isRedirect: boolean;
+    /** The call has shared a request, and can be repeated at once in a request of its own token. */
+    isOfSharing: boolean;
     /** The token function has neither returned nor thrown in time. */
     isTokenLate: boolean;
     /** The request can be repeated at once, at another node that has answered. */

@@ -1,6 +1,6 @@
 import { type Answer } from "./answers.js";
 import type { Limit } from "./limit.js";
-import { type Machine } from "./machines.js";
+import type { Machine } from "./machines.js";
 import type { Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { Senders } from "./order.js";
@@ -12,12 +12,13 @@ export declare class Dispatcher {
     readonly senders: Senders;
     /** Those of the client's own machine, and of the others that have commands. */
     private readonly entrances;
+    /** By the name of their road. */
     private readonly lanes;
     private readonly slots;
-    /** The one that was used last is the last. */
+    private readonly window;
     private readonly owners;
-    /** Saves ownerName from parsing a token for each command. */
-    private parsed;
+    /** The lanes of scheduleLate. */
+    private late;
     constructor(settings: Settings, nodes: Nodes);
     /** Returns the URL of the node for the next command of a machine. */
     urlOf(machine: Machine): string;
@@ -29,7 +30,7 @@ export declare class Dispatcher {
     /** Leaves the sessions of a machine that may have been replaced, and its index if it is. */
     forget(machine: Machine, isGone: boolean): void;
     attempt(call: Call, token: string, limit: Limit): Promise<Answer>;
-    /** Lets the cluster drop the last results, after all calls have ended. Else they would expire. */
+    /** Closes the sessions, after all calls have ended. */
     close(): Promise<void>;
     private nodeFor;
     /** Ends an attempt whose caller has left. */
@@ -42,6 +43,7 @@ export declare class Dispatcher {
     private leaveOrder;
     /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
     private enter;
+    private laneFor;
     private laneOf;
     /** Pumps after the callers that are about to call have done so. */
     private schedule;
@@ -49,13 +51,14 @@ export declare class Dispatcher {
     private scheduleLate;
     /** Begins the flights of a lane, now or when there is room for them. */
     private pump;
+    /** Returns a request for a flight, which takes along the flights that other users have due. */
+    private tripFor;
     private fly;
-    /** Gives attempts the problem of their request. */
+    /** Ends a flight, which need not wait for the others of its request. */
+    private land;
+    /** Gives the attempts without an answer the problem of their request. */
     private fail;
     /** Resolves to the problem of the attempts that it has not answered. */
     private send;
-    private readonly sessionFor;
-    /** Gives each command without a key a ticket, in a session that it opens if necessary. */
-    private number;
-    private ownerName;
+    private deliver;
 }

@@ -5,10 +5,14 @@ export interface Outgoing {
     path: string;
     body?: string;
     headers: Record<string, string>;
-    /** Where the modules of Node connect, if the URL has a name. */
+    /** Where it connects, if the URL has a name. */
     address?: Address;
     /** Is asked after the lookup of that address. If it says no, the request fails unsent. */
     mayConnect?: () => boolean;
+    /** The kept connections may lead to a node that cannot serve, and a balancer may know another. */
+    wantsNewConnection?: boolean;
+}
+export declare class RedirectError extends Error {
 }
 export interface Incoming {
     readonly status: number;
@@ -31,7 +35,7 @@ export interface Reply extends Omit<Incoming, "read"> {
 }
 /** Begins a request for a path below a URL. It is sent once, and no redirect is followed. */
 export declare function start(url: string, request: Outgoing, fetcher: ClientOptions["fetch"]): Transfer;
-/** Reports whether requests go by the modules of Node. Only those can choose their address. */
+/** Reports whether requests go by the modules of Node. */
 export declare const isOnNode: (fetcher: ClientOptions["fetch"]) => boolean;
 /** Reads a response by lines, and calls hear for each part of its body. */
 export declare function replyOf(url: string, { status, headers, read }: Incoming, hear: () => void): Reply;

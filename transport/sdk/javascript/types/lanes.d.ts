@@ -1,9 +1,11 @@
 import type { Answer } from "./answers.js";
 import type { Limit } from "./limit.js";
 import type { Machine } from "./machines.js";
-import type { Node } from "./nodes.js";
 import type { Session } from "./sessions.js";
+import type { Trip } from "./trips.js";
 import type { Call } from "./wire.js";
+/** The length of a line, beside its name, arguments and key. */
+export declare const CALL_LENGTH = 100;
 /** After this time, no call waits for a flight merely to form a batch. */
 export declare const SLOW_SECONDS = 0.05;
 /** One sending of a call. */
@@ -21,29 +23,29 @@ export declare class Attempt {
     flight: Flight | undefined;
     constructor(call: Call, token: string, limit: Limit, resolve: (answer: Answer) => void);
 }
-/** A request with its attempts, which have the same token. */
+/** A batch of attempts, which have the same token. */
 export declare class Flight {
+    readonly lane: Lane;
     attempts: Attempt[];
     readonly token: string;
+    readonly length: number;
     readonly after: number;
     readonly began: number;
-    readonly limit: AbortController;
-    /** The caller of an attempt has left, so the response may go on after all have their answers. */
-    isAbandoned: boolean;
     /** The time of the last answer to a call of this flight, or of an earlier one of its lane. */
     answeredAt: number;
-    /** Where it has gone. */
-    node: Node | undefined;
+    /** Its request. */
+    trip: Trip | undefined;
     /** after is the number of the command that its first must follow, in their session; 0: none. */
-    constructor(attempts: Attempt[], token: string, after?: number);
+    constructor(lane: Lane, attempts: Attempt[], token: string, length: number, after: number);
     get unanswered(): Attempt[];
+    get isAnswered(): boolean;
 }
 /**
  * Extends the deadline of an attempt by its time behind other calls, up to the last answer to one of
  * them. The attempt waits in the queue of a lane, or at the node for its turn in a flight.
  */
 export declare function extendDeadline(attempt: Attempt, { answeredAt }: Lane | Flight): void;
-/** Collects the attempts for one request. */
+/** Collects the attempts for one flight. */
 export declare class Batch {
     private most;
     readonly attempts: Attempt[];
@@ -51,13 +53,23 @@ export declare class Batch {
     constructor(most?: number);
     /** Adds an attempt if there is room for it. */
     add(attempt: Attempt): boolean;
-    flight(after?: number): Flight | undefined;
+    flight(lane: Lane, after?: number): Flight | undefined;
 }
 /** Returns the session in which so many new commands with a token would get their tickets. */
 export declare type SessionFor = (machine: Machine, token: string, commands: number) => Session | undefined;
-/** Attempts that can share requests. A lane exists while it has attempts or flights. */
-export declare abstract class Lane {
+/** The lanes of one machine and kind of call. Their flights can share a request. */
+export declare class Road {
     readonly name: string;
+    /** By token, or for commands by user. */
+    readonly lanes: Map<string, Lane>;
+    /** The lanes that have got attempts since a request has last looked for company there. */
+    readonly due: Set<Lane>;
+    constructor(name: string);
+}
+/** Attempts that can form batches. A lane exists while it has attempts or flights. */
+export declare abstract class Lane {
+    readonly road: Road;
+    readonly key: string;
     readonly machine: Machine;
     readonly account: string;
     readonly flights: Set<Flight>;
@@ -71,11 +83,15 @@ export declare abstract class Lane {
     answeredAt: number;
     timer: ReturnType<typeof setTimeout> | undefined;
     /** Its flights count for the account, which is by default the name of its machine. */
-    constructor(name: string, machine: Machine, account?: string);
+    constructor(road: Road, key: string, machine: Machine, account?: string);
     abstract get isEmpty(): boolean;
+    /** The attempts that are in no flight, and perhaps others. */
+    abstract get attempts(): Iterable<Attempt>;
     abstract add(attempt: Attempt): void;
     /** Returns the next flight, if one may begin. */
     abstract take(sessionFor: SessionFor): Flight | undefined;
+    /** Undoes take. */
+    putBack(flight: Flight): void;
     /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
     hasSlot(): boolean;
     protected youngFlights(): number;
@@ -84,14 +100,16 @@ export declare abstract class Lane {
 export declare class Queue extends Lane {
     protected queue: Attempt[];
     get isEmpty(): boolean;
+    get attempts(): Iterable<Attempt>;
     add(attempt: Attempt): void;
     take(): Flight | undefined;
+    putBack(flight: Flight): void;
 }
 /** Sends each call in a request of its own: to a node of version 0.5, or about a machine. */
 export declare class Singles extends Queue {
     readonly isWaiting: boolean;
     readonly isSingle = true;
-    constructor(name: string, machine: Machine, isWaiting: boolean, account?: string);
+    constructor(road: Road, machine: Machine, isWaiting: boolean, account?: string);
     hasSlot(): boolean;
 }
 /** Keeps the waiting commands of a user on a few requests. */

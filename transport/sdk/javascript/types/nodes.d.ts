@@ -6,6 +6,7 @@ import { Leaders } from "./leaders.js";
 import type { Machine } from "./machines.js";
 import type { ClientOptions } from "./options.js";
 import { Search } from "./search.js";
+import { Uploads } from "./uploads.js";
 declare type Fields = Record<string, string>;
 export interface Request {
     method: string;
@@ -51,6 +52,12 @@ export declare class Node {
     history: History | undefined;
     /** Its id in the cluster, as it has last stated it. Gateways and older nodes state none. */
     raftId: string | undefined;
+    /** Its last answer to a batch has said that it takes those of several users in one request. */
+    hasBatches: boolean;
+    /** See Outgoing. */
+    wantsNewConnection: boolean;
+    readonly uploads: Uploads;
+    private aloneUntil;
     private sharedUntil;
     private recheckAt;
     private unnamedUntil;
@@ -72,6 +79,8 @@ export declare class Node {
     get isShared(): boolean;
     /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
     get takesHistory(): boolean;
+    /** Whether its requests are known to use the network. The option fetch may do anything. */
+    get isOnLink(): boolean;
     /** Returns the URL of a machine's path, and the address, for a message. */
     describe(path: string): string;
     /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
@@ -86,13 +95,16 @@ export declare class Node {
     /** Whether the streams of a request may name their machines, as after version 0.6. */
     get mayName(): boolean;
     markUnnamed(): void;
+    /** Whether the batches of several users may share a request. */
+    get mayShare(): boolean;
+    markAlone(): void;
     markDown(): void;
     /** Probes a node that is down, if that is due. */
     recheck(signal: AbortSignal): Promise<void>;
     /** Learns its id and history. Resolves to whether it has answered. */
     identify(signal: AbortSignal): Promise<boolean>;
     /** Sends an empty batch, which a node refuses by itself. */
-    probe(signal: AbortSignal, history?: string): Promise<Problem>;
+    probe(signal: AbortSignal, changes?: Partial<Request>): Promise<Problem>;
     /**
      * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
      * the newer routes again and again, from the start: single calls have no order.
@@ -113,7 +125,8 @@ export declare class Node {
  * answer is down for all machines; an error that it reports moves only that machine.
  *
  * Each address of a name is a node. Until its first lookup, a URL has one node, which then takes
- * the first address. A URL that fetch resolves stays one node.
+ * the first address. A URL that fetch resolves stays one node until that fails. On Node, its
+ * addresses are then further nodes.
  */
 export declare class Nodes {
     private readonly fetcher;
@@ -140,6 +153,8 @@ export declare class Nodes {
     explain(problem: Problem, since: number): Problem;
     /** Moves a machine to another node, unless another failure has already done so. */
     leave(node: Node, machine: Machine, problem: Problem, isOfLocalRead?: boolean): void;
+    /** Lets the addresses of a name stand in for the node that fetch has chosen. */
+    private spread;
     private advance;
     /** Follows the lookups. The requests under way at an address that is gone go on. */
     private update;

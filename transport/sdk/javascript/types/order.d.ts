@@ -9,6 +9,7 @@ export declare class Sequence extends Lane {
     /** The number of commands that have left this copy of calls. */
     private removed;
     get isEmpty(): boolean;
+    get attempts(): Iterable<Attempt>;
     /** A further attempt of a command keeps its place. */
     add(attempt: Attempt): void;
     remove(call: Call): void;

@@ -1,3 +1,4 @@
+export declare const isNode: boolean;
 /**
  * A page has one user and six connections to a node. A server may have many of both, and one that
  * renders pages may have a document too.

@@ -7,6 +7,14 @@ import type { Node, Reading } from "./nodes.js";
 import type { Sequence } from "./order.js";
 import { type Moment } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
+/** The calls of one token in a request. They agree in their session. */
+export interface Part {
+    readonly token: string;
+    readonly calls: Call[];
+    /** See Flight. */
+    readonly after: number;
+}
+declare type Deliver = (position: number, answer: Answer) => void;
 /**
  * A command, a query, or the wait for a command to be worth sending again. The kind manage is a
  * request about the machine itself. Its name is the method of HTTP, and its args are the body of a
@@ -34,6 +42,10 @@ export declare class Call {
     timesEarly: number;
     /** The most calls that may be in its request. */
     maxBatch: number;
+    /** A request that it has shared with other users has failed, so it shares no other. */
+    isAlone: boolean;
+    /** Its last request was answered with 401. */
+    wasRejected: boolean;
     /** Why it cannot be sent. A withdrawal then uses up its ticket, or gets its first result. */
     obstacle: Problem | undefined;
     /** The history of the machine from which its at_least comes. */
@@ -50,7 +62,7 @@ export declare class Call {
     /** Records that nobody will ask for its result again. */
     settle(): void;
 }
-/** Sends requests to a node for one user and machine, until a signal is aborted. */
+/** Sends requests to a node for one machine, with a token, until a signal is aborted. */
 export declare class Exchange {
     readonly node: Node;
     readonly machine: Machine;
@@ -65,8 +77,15 @@ export declare class Exchange {
     openSession(replaces: Session | undefined): Promise<Session | Problem>;
     /** Resolves to whether the node has answered. */
     closeSession(session: Session): Promise<boolean>;
-    /** Delivers answers as they arrive. The calls agree in session, history and isLocal. */
-    batch(calls: readonly Call[], follows: number, deliver: (position: number, answer: Answer) => void): Promise<Problem | undefined>;
+    /** Delivers answers as they arrive. The calls agree in history and isLocal. */
+    batch(part: Part, deliver: Deliver): Promise<Problem | undefined>;
+    /**
+     * Is batch for the parts of several users, by an exchange without a token. A refusal of the whole
+     * request concerns no user, so it becomes a problem with isOfSharing.
+     */
+    batches(parts: readonly Part[], deliver: Deliver): Promise<Problem | undefined>;
+    /** Sends lines of calls that are like one call. refuse reads a response that has no answers. */
+    private sendCalls;
     /** Sends a query, or a command with a key, as every version takes it. */
     single(call: Call): Promise<Answer>;
     /** Creates, finds or drops a machine. */
@@ -75,3 +94,4 @@ export declare class Exchange {
     private send;
     private request;
 }
+export {};

@@ -1,0 +1,58 @@
+// Bounds the large requests under way by what the link carries in a second.
+//
+// On a slow link, many requests would share the bandwidth, so that none had an answer before the
+// deadline. Those of one user would also overtake each other, and be declined.
+
+import type { Flight, Lane } from "./lanes.js";
+import { now } from "./platform.js";
+
+const LARGE_LENGTH = 32 << 10; // a shorter flight neither waits nor counts
+const WINDOW_SECONDS = 1;
+const MAX_GROWTH = 4; // the factor by which the window may exceed what it has been seen to carry
+
+export class SendWindow {
+  private length = LARGE_LENGTH;
+  private used = 0;
+  private readonly flights = new Set<Flight>();
+  private readonly waiting = new Set<Lane>();
+  private answeredAt = 0;
+
+  /** pump is called for a waiting lane when there is room. */
+  constructor(private readonly pump: (lane: Lane) => void) {}
+
+  /** Reports whether a flight may begin. If not, its lane waits. */
+  admit(flight: Flight): boolean {
+    if (flight.length < LARGE_LENGTH || flight.lane.isWaiting) return true;
+    // A renewed token could expire again if its calls had to wait once more.
+    const hasWaited = flight.attempts[0]?.call.wasRejected;
+    if (this.used >= this.length && !hasWaited) {
+      this.waiting.add(flight.lane);
+      return false;
+    }
+    this.flights.add(flight);
+    this.used += flight.length;
+    return true;
+  }
+
+  /** Ends a flight. If it has had an answer, its time shows the speed of the link. */
+  release(flight: Flight): void {
+    if (!this.flights.delete(flight)) return;
+    if (flight.answeredAt > 0) {
+      this.answeredAt = now();
+      const factor = Math.min(WINDOW_SECONDS / (now() - flight.began), MAX_GROWTH);
+      this.length = Math.max(factor * this.used, factor < 1 ? LARGE_LENGTH : this.length);
+    }
+    this.used -= flight.length;
+    for (const lane of this.waiting) {
+      if (this.used >= this.length) return;
+      this.updateAnsweredAt(lane);
+      this.waiting.delete(lane);
+      this.pump(lane);
+    }
+  }
+
+  /** Updates answeredAt of a lane from the flights that it waits for. */
+  updateAnsweredAt(lane: Lane): void {
+    if (this.waiting.has(lane)) lane.answeredAt = Math.max(lane.answeredAt, this.answeredAt);
+  }
+}

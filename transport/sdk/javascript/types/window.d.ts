@@ -1,0 +1,17 @@
+import type { Flight, Lane } from "./lanes.js";
+export declare class SendWindow {
+    private readonly pump;
+    private length;
+    private used;
+    private readonly flights;
+    private readonly waiting;
+    private answeredAt;
+    /** pump is called for a waiting lane when there is room. */
+    constructor(pump: (lane: Lane) => void);
+    /** Reports whether a flight may begin. If not, its lane waits. */
+    admit(flight: Flight): boolean;
+    /** Ends a flight. If it has had an answer, its time shows the speed of the link. */
+    release(flight: Flight): void;
+    /** Updates answeredAt of a lane from the flights that it waits for. */
+    updateAnsweredAt(lane: Lane): void;
+}
