@@ -3600,7 +3600,7 @@ var Trip = class {
     this.bytes += bytesOf2(flight);
   }
 };
-var mayShare = (flight) => flight.token !== "" && bytesOf2(flight) <= MAX_PART_BYTES && !flight.attempts.some(({ call }) => call.isAlone);
+var mayShare = (flight) => userOf(flight.token) !== flight.token && bytesOf2(flight) <= MAX_PART_BYTES && !flight.attempts.some(({ call }) => call.isAlone);
 function bytesOf2({ token, length, attempts }) {
   const ascii = CALL_LENGTH * attempts.length;
   return HEAD_BYTES + token.length + ascii + MAX_UTF8_BYTES * (length - ascii);

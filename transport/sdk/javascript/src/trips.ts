@@ -3,6 +3,7 @@
 import type { Answer } from "./answers.js";
 import { type Attempt, CALL_LENGTH, type Flight } from "./lanes.js";
 import type { Node } from "./nodes.js";
+import { userOf } from "./users.js";
 
 const MAX_SHARED_BYTES = 64 << 10;
 const MAX_PART_BYTES = 8 << 10; // a larger flight travels alone
@@ -38,9 +39,9 @@ export class Trip {
   }
 }
 
-/** Reports whether a flight may share a request. No line can say "no token". */
+/** Reports whether a flight may share a request. A token that names no user is for a proxy. */
 export const mayShare = (flight: Flight): boolean =>
-  flight.token !== "" && bytesOf(flight) <= MAX_PART_BYTES &&
+  userOf(flight.token) !== flight.token && bytesOf(flight) <= MAX_PART_BYTES &&
   !flight.attempts.some(({ call }) => call.isAlone);
 
 function bytesOf({ token, length, attempts }: Flight): number {

@@ -105,9 +105,10 @@ test("nothing is shared with an address that has not announced the route", withU
   assert.equal(node.shared.length, 0);
 }, false));
 
-test("one token, no token and large calls travel alone", withUsers(8, async (node) => {
+test("one token, no token, tokens for a proxy and large calls travel alone", withUsers(8, async (node) => {
   await Promise.all([node.as(0, "query", 1), node.as(0, "query", 2), node.as(0, "call", 3)]);
   await Promise.all([node.as(0, "query", 1), node.client.query("f", [1])]).catch(() => undefined);
+  await Promise.all(["a.ann", "a.bo"].map((token) => user.run(token, () => node.client.query("f", [1]))));
   await node.round(8, "call", "x".repeat(20000));
   assert.equal(node.shared.length, 0);
 }));

@@ -15,7 +15,7 @@ export declare class Trip {
     get hasRoom(): boolean;
     add(flight: Flight): void;
 }
-/** Reports whether a flight may share a request. No line can say "no token". */
+/** Reports whether a flight may share a request. A token that names no user is for a proxy. */
 export declare const mayShare: (flight: Flight) => boolean;
 /** Ends an attempt, and its request if that goes on only for callers who have left. */
 export declare function answer(attempt: Attempt, got: Answer): void;
