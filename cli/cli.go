@@ -58,17 +58,17 @@ func Main() {
 	if linked := links.Program(os.Args[0]); linked != nil && !callsOther(linked, os.Args) {
 		program.Main(linked)
 	} else {
-		program.Main(func(s program.Streams) *cli.Command { return commandFor(s, os.Args) })
+		program.MainWith(func(s program.Streams) *cli.Command { return commandFor(s, os.Args) },
+			func() *cli.Command { return command(program.Streams{}) })
 	}
 }
 
 // commandFor is command, but builds only the client commands if a line begins with one of them.
-// Their advice needs the command node only where raft-node is not installed.
 func commandFor(s program.Streams, words []string) *cli.Command {
 	group := clientGroup(s)
 	direct := under(group, "calls", "keys", "scripts", "cluster", "access")
 	isCalled := func(c *cli.Command) bool { return len(words) > 1 && c.HasName(words[1]) }
-	if !slices.ContainsFunc(direct, isCalled) || !program.IsInstalled("raft-node") {
+	if !slices.ContainsFunc(direct, isCalled) {
 		return commandWith(s, group)
 	}
 	return &cli.Command{Name: "tidelock", Subcommands: append(direct, version.New(s), group)}

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -199,20 +197,12 @@ func TestCommandsThatWriteToAStoreHaveItsFlags(t *testing.T) {
 }
 
 func TestClientCommandBuildsOnlyWhatItNeeds(t *testing.T) {
-	dir := t.TempDir()
-	t.Setenv("PATH", dir)
 	hasNode := func(word string) bool {
 		root := commandFor(program.Streams{}, []string{"tidelock", word})
 		if root.Command(word) == nil {
 			t.Errorf("the command %s is missing", word)
 		}
 		return root.Command("node") != nil
-	}
-	if !hasNode("put") {
-		t.Error("the advice of put has no substitute for raft-node")
-	}
-	if err := os.WriteFile(filepath.Join(dir, "raft-node"), nil, 0o700); err != nil {
-		t.Fatal(err)
 	}
 	if hasNode("put") || !hasNode("dev") {
 		t.Error("want the other commands for dev, and not for put")

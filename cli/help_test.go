@@ -156,6 +156,23 @@ func TestHelpHasNoEmptyDefaultOrExampleOfAnotherProgram(t *testing.T) {
 	}
 }
 
+func TestTidelockHasEveryCommandOfItsLinksAndNamesNoLink(t *testing.T) {
+	all := programs()
+	for _, c := range program.Walk(all[1:]...) {
+		path := slices.Concat([]string{"tidelock"}, c.Path[1:])
+		if c.Path[0] == "raft-node" {
+			path = slices.Insert(path, 1, "node")
+		}
+		help(t, path...)
+	}
+	link := regexp.MustCompile(`.*raft-(client|node).*`)
+	for _, c := range program.Walk(all[0]) {
+		if line := link.FindString(help(t, c.Path...)); line != "" {
+			t.Errorf("%s: %s", c.Path, line)
+		}
+	}
+}
+
 func TestHelpListsEachJobOnce(t *testing.T) {
 	for _, root := range programs() {
 		paths := map[string][]string{} // by purpose

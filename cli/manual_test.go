@@ -109,9 +109,9 @@ func parts() []part {
 		return client.Command(c.Name) != nil
 	})
 	return []part{
-		{"raft-node", flagTable(mergePlugins(ofNode))},
+		{"node", flagTable(mergePlugins(ofNode))},
 		{"shared", flagTable(shared)},
-		{"raft-client", commandTable(client.Subcommands, omitted)},
+		{"client", commandTable(client.Subcommands, omitted)},
 		{"tidelock", commandTable(tools, omitted)},
 		{"gateway", flagTable(ofGateway)},
 	}

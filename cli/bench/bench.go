@@ -74,7 +74,7 @@ func New(env connect.Env) *cli.Command {
 			&cli.IntFlag{Name: "reads", DefaultText: "0, or 100 with --query and without --call",
 				Usage: "`PERCENT` of requests that are queries"},
 			&cli.StringFlag{Name: "call", DefaultText: "put {key} {value}",
-				Usage: "`WORDS` of the command: name and arguments as for raft-client call; {key} is a " +
+				Usage: "`WORDS` of the command: name and arguments as for tidelock call; {key} is a " +
 					"random key and {value} the value"},
 			&cli.StringFlag{Name: "query", DefaultText: "get {key}", Usage: "`WORDS` of the query"},
 		)...),

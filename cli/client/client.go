@@ -45,8 +45,8 @@ func New(name string, s program.Streams) *cli.Command {
 			"  raft-client get x --endpoints a:8101,b:8102,c:8103\n" +
 			"  raft-client " + args.Backup + "   # a backup\n\n" +
 			"Exit codes: 0 success, 1 refused by the machine, 2 no answer in time, 3 not the\n" +
-			"leader, 4 damaged data, 5 unhealthy, 64 usage error, 65 invalid script. Errors are\n" +
-			"printed as a line of JSON on standard output.",
+			"leader, 4 damaged data, 5 unhealthy, 64 usage error, 65 invalid script. A program gets\n" +
+			"an error as a line of JSON on standard output.",
 		Subcommands: slices.Concat(
 			program.Commands("keys", put.New(env), get.New(env), del.New(env), keys.New(env),
 				txn.New(env), lock.New(env)),

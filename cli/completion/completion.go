@@ -28,8 +28,8 @@ func New(s program.Streams, programs func() []*cli.Command) *cli.Command {
 	return &cli.Command{
 		Name: "completion", ArgsUsage: "SHELL", Usage: "print a completion script for bash, zsh or " +
 			"fish",
-		Description: "Prints a script that completes the commands and flags of tidelock, raft-node\n" +
-			"and raft-client.\n\n" +
+		Description: "Prints a script that completes the commands and flags of tidelock\n" +
+			"and its links.\n\n" +
 			"  source <(tidelock completion bash)\n" +
 			"  source <(tidelock completion zsh)\n" +
 			"  tidelock completion fish | source",

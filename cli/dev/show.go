@@ -93,7 +93,7 @@ func (s *shell) showState(ctx context.Context, args []string) error {
 			rows = append(rows, record)
 		}
 		if cursor = fieldOf(page, "next"); cursor != nil {
-			note = fmt.Sprintf("these are the first %d rows; raft-client export %s prints all", len(rows),
+			note = fmt.Sprintf("these are the first %d rows; tidelock export %s prints all", len(rows),
 				quote.Shell(args[0]))
 		}
 		if err := s.show(rows, note, fields...); err != nil || !s.JSON {
@@ -130,7 +130,7 @@ func (s *shell) showTimers(ctx context.Context, _ []string) error {
 	held, _ := fieldOf(page, "held_count").(int64)
 	timers, note := append(listOf(fieldOf(page, "held")), listOf(fieldOf(page, "timers"))...), ""
 	if count, _ := fieldOf(page, "count").(int64); count+held > int64(len(timers)) {
-		note = fmt.Sprintf("these are the first %d of %d timers; raft-client timers list prints all",
+		note = fmt.Sprintf("these are the first %d of %d timers; tidelock timers list prints all",
 			len(timers), count+held)
 	}
 	for _, k := range listOf(fieldOf(page, "skipped")) {

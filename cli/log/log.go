@@ -123,7 +123,7 @@ func New(env connect.Env) *cli.Command {
 			newExplain(env),
 			newUndo(env),
 			newAudit(env),
-			newPurge(env),
+			newPurge(env.Advising()),
 		},
 	}
 }

@@ -33,7 +33,7 @@ const (
 )
 
 var (
-	errExpired      = errors.New("no answer in time")
+	errExpired      = error(expiredError{})
 	errServerClosed = errors.New("server is shutting down")
 	errVersion      = fmt.Errorf("%w: %v", ErrRefused, wire.RefusedVersion)
 )

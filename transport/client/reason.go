@@ -139,3 +139,11 @@ func interrupted(err, end error) error {
 	}
 	return err
 }
+
+// expiredError is the type of errExpired.
+type expiredError struct{}
+
+func (expiredError) Error() string { return "no answer in time" }
+
+// Timeout is the method by which package net marks such errors.
+func (expiredError) Timeout() bool { return true }

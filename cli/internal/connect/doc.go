@@ -5,6 +5,6 @@
 // that parses the shared ones. run does the work over a Session and returns a Result. Options.Print
 // prints that as text or, with --output json, as JSON.
 //
-// An error is one line of JSON on standard output in both cases, and determines the exit code;
-// package exit has the list.
+// Options.Report prints an error as a line of JSON or, for a person, as a sentence. The error
+// determines the exit code; package exit has the list.
 package connect

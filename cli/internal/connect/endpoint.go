@@ -40,7 +40,7 @@ func ParseEndpoints(list string) ([]Endpoint, error) {
 		if found {
 			number, err := args.Node(id)
 			if err != nil {
-				return nil, exit.Usagef("--endpoints: %w", err)
+				return nil, exit.Usagef("--endpoints: %w; write HOST:PORT, or ID=HOST:PORT", err)
 			}
 			e.ID = number
 		}

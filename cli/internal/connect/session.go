@@ -5,11 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -236,28 +234,4 @@ func (s *Session) Ask(
 		return nil, reply, fmt.Errorf("decode reply of %s: %w", reply.Endpoint, err)
 	}
 	return value, reply, nil
-}
-
-// BodyOf returns the body that Report prints for an error.
-func (o Options) BodyOf(err error) exit.Body { return exit.BodyOf(o.withRights(err)) }
-
-// Report prints an error as a line of JSON and returns it marked by exit.Reported. line is the
-// number of the line in a batch, or zero.
-func (o Options) Report(err error, line int) error {
-	body := o.BodyOf(err)
-	body.Line = line
-	var text strings.Builder
-	if printErr := PrintJSON(&text, body); printErr != nil {
-		return printErr
-	}
-	w := o.Out
-	if f, ok := errors.AsType[*core.Failure](err); o.JSON {
-		w = program.Plain(w)
-	} else if !ok || strings.Contains(f.Code, "-") { // no script has such a code, so no user's data
-		w = o.Advice(w)
-	}
-	if _, printErr := io.WriteString(w, text.String()); printErr != nil {
-		return printErr
-	}
-	return exit.Reported(err)
 }

@@ -189,7 +189,7 @@ func (v *recovery) commands() []string {
 	for range v.Lost {
 		list = append(list, "raft-client cluster add ID HOST:PORT, with an id that was never used")
 	}
-	list = append(list, "with --discover, in place of the raft-node and cluster add lines: start the "+
+	list = append(list, "with --discover, in place of the lines with --id and cluster add: start the "+
 		"survivors with their usual command; empty nodes then join by themselves")
 	if slices.ContainsFunc(v.Recovery.Survivors, func(s Survivor) bool { return s.Machines != nil }) {
 		list = append(list, "raft-client cluster recover --on-machine '*' --plan, for the "+

@@ -54,7 +54,7 @@ func newCommand(action cli.ActionFunc) *cli.Command {
 		ArgsUsage: "NAME -- COMMAND [ARGS…]",
 		Description: "Waits for the lock, renews it while the command runs or is suspended, and\n" +
 			"releases it. The command gets the terminal and signals as it would without a lock,\n" +
-			"and a raft-client within it uses the same cluster, user and machine, unless variables\n" +
+			"and a client command within it uses the same cluster, user and machine, unless variables\n" +
 			"such as RAFT_ENDPOINTS name another cluster. RAFT_LOCK_TOKEN holds the fencing\n" +
 			"token, which increases with each new holder. If the lock cannot be renewed, the\n" +
 			"command and its descendants get SIGTERM and then SIGKILL before the lock expires. So\n" +

@@ -46,7 +46,7 @@ func newRestore(env connect.Env) *cli.Command {
 			"machines, it takes that of --of, else the one called NAME, else default.\n\n" +
 			"With --at or --before, it gets the state that the machine had then, which this\n" +
 			"command replays in its own memory. Without FILE, it reads the log that the nodes retain\n" +
-			"(raft-node --history). FILE may then be the URL of an archived log, or the data\n" +
+			"(--history of the nodes). FILE may then be the URL of an archived log, or the data\n" +
 			"directory of a stopped node.\n\n" +
 			"With --all in place of NAME, it restores every machine but default from a file of\n" +
 			"cluster snapshot save --all or from scheduled backups, each with its number of\n" +

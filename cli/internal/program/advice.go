@@ -3,27 +3,32 @@ package program
 import (
 	"bytes"
 	"io"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
-// Advice returns a writer for text that may tell the user to run raft-client or raft-node. If that
-// program is not installed, it writes "tidelock" or "tidelock node" instead. It also replaces
-// raft-client if the user has typed a client command directly after tidelock. A command must be
-// within one Write. Main applies it to s.Err, and Run to help. It is not for stored data.
+// Advice returns a writer for text that may tell the user to run raft-client or raft-node, as JSON,
+// replicated texts and nodes of earlier versions do. It writes "tidelock" or "tidelock node"
+// instead, unless this program is itself one of those links. A command must be within one Write.
+// MainWith applies it to s.Err, and Run to help. It is not for stored data.
 func (s Streams) Advice(w io.Writer) io.Writer {
 	if s.substitutes == nil {
 		return w
 	}
 	return adviceWriter{w, s.substitutes}
+}
+
+// Advised returns a text as Advice writes it, for a hint that is printed among stored data.
+func (s Streams) Advised(text string) string {
+	var b strings.Builder
+	_, _ = io.WriteString(s.Advice(&b), text) // never fails
+	return b.String()
 }
 
 // Advising returns the streams for a command that prints no stored data, with Advice on Out.
@@ -40,10 +45,11 @@ func Plain(w io.Writer) io.Writer {
 	return w
 }
 
-// Examples returns a writer for the help of root, which runs under the name self. If root has the
-// client commands, their examples then name self in place of raft-client.
+// Examples returns a writer for the help of root, which runs under the name self. Unless root is a
+// link, the examples then name self.
 func Examples(w io.Writer, root *cli.Command, self string) io.Writer {
-	return Streams{substitutes: newSubstitutes(root, self, "client")}.Advice(w)
+	with := newSubstitutes(func() *cli.Command { return root }, self)
+	return Streams{substitutes: with}.Advice(w)
 }
 
 // Rename makes Advice call this program self. It is for a process that a command has started under
@@ -56,58 +62,24 @@ func (s Streams) Rename(self string) {
 
 // substitutes are the commands of this program that stand in for other programs.
 type substitutes struct {
-	root     *cli.Command
-	self     string                  // the name of this program
-	commands map[string]*cli.Command // by the name of the other program
+	root func() *cli.Command // has the commands client and node, unless it is a link
+	self string              // the name of this program
 }
 
-// mention matches what makes the name of a program a path or a value, the name, and the next word.
-var mention = quote.Pattern(`(--[\w.-]+ |[\w/.=:@-])?(raft-client|raft-node)(\s+[\w.-]*\w)`)
+// mention matches what makes the name of a program a path or a value, the end of that name, and the
+// next word.
+var mention = quote.Pattern(`(--[\w.-]+ |[\w/.=:@-])?raft-(client|node)(\s+[\w.-]*\w)`)
 
-// findSubstitutes returns the substitutes for Advice, or nil if a command line needs none.
-func findSubstitutes(root *cli.Command, words []string) *substitutes {
-	client, called := root.Command("client"), args.Called(root, words)
-	isDirect := client != nil && len(called) > 1 && client.Command(called[1].Name) != nil
-	var groups []string
-	for _, name := range []string{"client", "node"} {
-		isPreferred := name == "client" && isDirect
-		if root.Command(name) != nil && (isPreferred || !IsInstalled("raft-"+name)) {
-			groups = append(groups, name)
-		}
-	}
-	return newSubstitutes(root, words[0], groups...)
-}
-
-// newSubstitutes returns nil if root has none of the groups, which are client and node.
-func newSubstitutes(root *cli.Command, self string, groups ...string) *substitutes {
-	s := &substitutes{root: root, commands: map[string]*cli.Command{}}
-	for _, name := range groups {
-		if c := root.Command(name); c != nil {
-			s.commands["raft-"+name] = c
-		}
-	}
-	if len(s.commands) == 0 {
-		return nil
-	}
+func newSubstitutes(root func() *cli.Command, self string) *substitutes {
+	s := &substitutes{root: sync.OnceValue(root)}
 	s.rename(self)
 	return s
 }
 
 func (s *substitutes) rename(self string) {
 	if s.self = nameOf(self); quote.Shell(s.self) != s.self { // it may be written into JSON
-		s.self = s.root.Name
+		s.self = s.root().Name
 	}
-}
-
-// IsInstalled reports whether a program is in PATH or beside this one.
-func IsInstalled(name string) bool {
-	if self, err := os.Executable(); err == nil {
-		if _, err := exec.LookPath(filepath.Join(filepath.Dir(self), name)); err == nil {
-			return true
-		}
-	}
-	_, err := exec.LookPath(name)
-	return err == nil
 }
 
 // nameOf returns the name of a program for messages.
@@ -117,7 +89,7 @@ func nameOf(path string) string { return strings.TrimSuffix(filepath.Base(path),
 // have the name of a program too, so a subcommand or flag of that program must follow.
 func (s *substitutes) replace(match []byte) []byte {
 	parts := mention().FindStringSubmatch(string(match))
-	c, word := s.commands[parts[2]], strings.TrimSpace(parts[3])
+	c, word := s.root().Command(parts[2]), strings.TrimSpace(parts[3])
 	if c == nil || parts[1] != "" {
 		return match
 	}
@@ -126,7 +98,7 @@ func (s *substitutes) replace(match []byte) []byte {
 	if c.Command(word) == nil && !(isFlag && slices.ContainsFunc(c.Flags, isNamed)) {
 		return match
 	}
-	if c.Name == "client" && s.root.Command(word) != nil {
+	if c.Name == "client" && s.root().Command(word) != nil {
 		return []byte(s.self + parts[3])
 	}
 	return []byte(s.self + " " + c.Name + parts[3])

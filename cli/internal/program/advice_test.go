@@ -10,13 +10,12 @@ import (
 )
 
 func TestAdviceRewritesOnlyCommands(t *testing.T) {
-	t.Setenv("PATH", t.TempDir())
 	root := &cli.Command{Name: "tidelock", Subcommands: []*cli.Command{
 		{Name: "client", Subcommands: []*cli.Command{{Name: "machine"}, {Name: "status"}}},
 		{Name: "machine"}, {Name: "status"},
 		{Name: "node", Flags: []cli.Flag{&cli.IntFlag{Name: "id"}}},
 	}}
-	s := Streams{substitutes: findSubstitutes(root, []string{"/bin/pigeon.exe"})}
+	s := Streams{substitutes: newSubstitutes(func() *cli.Command { return root }, "/bin/pigeon.exe")}
 	for text, want := range map[string]string{ // "": unchanged
 		"see raft-client status.":   "see pigeon status.",
 		"(raft-client\n  status)":   "(pigeon\n  status)",

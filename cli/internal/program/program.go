@@ -32,6 +32,8 @@ type Streams struct {
 	// IgnoresInterrupt says that the process was started with SIGINT ignored, as by & in a script.
 	// Main handles the signal all the same, and so signal.Ignored does not tell.
 	IgnoresInterrupt bool
+	// UsesProse says that errors are worded for a person if they go to a terminal. MainWith sets it.
+	UsesProse bool
 
 	interrupt   context.Context // ends with the first signal; nil: there is none
 	substitutes *substitutes    // for Advice; nil: no program needs a substitute
@@ -109,17 +111,21 @@ func Data(w io.Writer, text string) string {
 
 // Main runs the command that commands returns with the streams and arguments of the process, and
 // exits. The first SIGINT or SIGTERM cancels the context, the second ends the process.
-func Main(commands func(Streams) *cli.Command) {
+func Main(commands func(Streams) *cli.Command) { MainWith(commands, nil) }
+
+// MainWith is Main for tidelock, as opposed to its links. all returns every command, for Advice.
+// Most runs never call it, so commands may return only those that the command line needs.
+func MainWith(commands func(Streams) *cli.Command, all func() *cli.Command) {
 	s := Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Files: hostFiles()}
 	s.IgnoresInterrupt = signal.Ignored(os.Interrupt)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
 	s.interrupt = ctx
-	root := commands(s)
-	if s.substitutes = findSubstitutes(root, os.Args); s.substitutes != nil {
-		s.Err = s.Advice(s.Err)
-		root = commands(s)
+	if all != nil {
+		s.substitutes = newSubstitutes(all, os.Args[0])
+		s.Err, s.UsesProse = s.Advice(s.Err), true
 	}
+	root := commands(s)
 	warn(s.Err, root, os.Environ())
 	os.Exit(int(Run(ctx, s, root, os.Args)))
 }
@@ -153,9 +159,10 @@ func Run(ctx context.Context, s Streams, root *cli.Command, words []string) exit
 	top := &cli.Command{
 		Flags: app.Flags, Subcommands: app.Commands, Action: root.Action, ArgsUsage: root.ArgsUsage,
 	}
+	isProse := s.UsesProse && IsTerminal(s.Err) && !asksForJSON(words)
 	typed, line, err := args.Read(top, words, os.LookupEnv)
 	if err == nil {
-		app.Metadata = map[string]any{lineKey: typed}
+		app.Metadata = map[string]any{lineKey: typed, proseKey: isProse}
 		if called := args.Called(top, typed); len(called) > 1 {
 			app.Commands = called[1:2] // the library formats the flags of each command that it gets
 		}
@@ -167,13 +174,16 @@ func Run(ctx context.Context, s Streams, root *cli.Command, words []string) exit
 		}
 	}
 	if err != nil && !exit.IsReported(err) {
-		report(s.Err, typed, err)
+		report(s.Err, typed, err, isProse)
 	}
 	return exit.Of(err)
 }
 
-// lineKey is the key of the sorted command line in the metadata of an app.
-const lineKey = "line"
+// The keys in the metadata of an app.
+const (
+	lineKey  = "line"  // the sorted command line
+	proseKey = "prose" // whether a person reads standard error
+)
 
 // Line returns the sorted command line: the program, the subcommands, the flags, and the arguments
 // after a double hyphen.
@@ -224,24 +234,3 @@ func prepare(commands []*cli.Command) {
 
 // usage marks errors of the library as exit.ErrUsage.
 func usage(_ *cli.Context, err error, _ bool) error { return exit.Mark(err, exit.ErrUsage) }
-
-// Report prints an error to w as Run does. The caller marks the error by exit.Reported.
-func Report(w io.Writer, c *cli.Context, err error) {
-	words := Line(c)
-	if len(words) == 0 {
-		words = []string{c.App.Name}
-	}
-	report(w, words, err)
-}
-
-// report prints the error of a sorted command line.
-func report(w io.Writer, line []string, err error) {
-	name, path := nameOf(line[0]), line[1:]
-	if end := slices.IndexFunc(path, func(word string) bool { return word[0] == '-' }); end >= 0 {
-		path = path[:end]
-	}
-	fmt.Fprintln(w, name+":", quote.Lines(err.Error()))
-	if exit.Of(err) == exit.Usage {
-		quote.Fprintf(w, "Try: %s --help\n", strings.Join(append([]string{name}, path...), " "))
-	}
-}

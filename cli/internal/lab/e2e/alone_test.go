@@ -16,8 +16,8 @@ import (
 const echoScript = `return { name = "echo", version = 1,
 	commands = { refuse = function(text) fail("refused", text) end } }`
 
-// TestAdviceNamesProgramsThatAreInstalled runs a tidelock that has no other program beside it.
-func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
+// TestAdviceOfTidelockNamesNoLink runs a tidelock with and without the links beside it.
+func TestAdviceOfTidelockNamesNoLink(t *testing.T) {
 	c := programs.Cluster(t, 3)
 	leader, large := c.Leader(t), strings.Repeat("x", 5000)
 	c.says(t, "machine set default --max-size 4KiB", exit.OK, "OK")
@@ -47,20 +47,10 @@ func TestAdviceNamesProgramsThatAreInstalled(t *testing.T) {
 		"rejoin --help":                        "node --config",
 	} {
 		words := strings.Fields(line)
-		if got := run(alone, alone, words...); !strings.Contains(got, "tidelock "+advice) ||
-			other.MatchString(got) {
-			t.Errorf("%.40s: got %s, want tidelock %s", line, got, advice)
-		}
-		if !strings.HasPrefix(advice, "node") {
-			// Without the word client, the advice names tidelock even if raft-client is installed.
-			if got := run(programs.dir, alone, words[1:]...); !strings.Contains(got, "tidelock "+advice) {
-				t.Errorf("%.40s, without client: got %s, want tidelock %s", line, got, advice)
-			}
-			advice = "client " + advice
-		}
-		for dir, path := range map[string]string{alone: programs.dir, programs.dir: alone} {
-			if got := run(dir, path, words...); !strings.Contains(got, "raft-"+advice) {
-				t.Errorf("%.40s, in %s, PATH=%s: got %s, want raft-%s", line, dir, path, got, advice)
+		for _, dir := range []string{alone, programs.dir} {
+			if got := run(dir, dir, words...); !strings.Contains(got, "tidelock "+advice) ||
+				other.MatchString(got) {
+				t.Errorf("%.40s, in %s: got %s, want tidelock %s", line, dir, got, advice)
 			}
 		}
 	}

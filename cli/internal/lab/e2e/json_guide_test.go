@@ -84,7 +84,7 @@ func TestWrongJSONExampleIsNoticed(t *testing.T) {
 // should succeed gets a line of output, because follow then repeats it until it does.
 func savingOutput(command, shown, file string) string {
 	fails := strings.Contains(shown, `"error"`) || strings.Contains(shown, `"differ": 1`)
-	if strings.HasPrefix(command, "raft-client ") && !fails {
+	if requesting.MatchString(command) && !fails {
 		return fmt.Sprintf("$ %s >%s && echo saved\nsaved\n", command, file)
 	}
 	return fmt.Sprintf("$ %s >%s\n", command, file)

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/client"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 )
 
 var (
@@ -26,9 +29,13 @@ var (
 	// settling matches a command that is repeated until its output is as expected, since nodes need
 	// some time to catch up or to notice a failure.
 	settling = regexp.MustCompile(`(cluster (status|why|members|upgrade)|--read stale|--safe .*|` +
-		`machine (list|describe .*)|log blame .*|client status .*|^curl .*/(put|get\?.*|metrics .*))$`)
+		`machine (list|describe .*)|log blame .*|(client|tidelock) status .*|` +
+		`^curl .*/(put|get\?.*|metrics .*))$`)
 	// requesting matches a command that is repeated until it succeeds.
-	requesting = regexp.MustCompile(`^(raft-client|tidelock (call|put|get|cluster)) `)
+	requesting = regexp.MustCompile(`^(raft-client|tidelock (` + clientCommands() + `)) `)
+	watching   = regexp.MustCompile(`^(raft-client|tidelock) watch`)
+	// proseError matches an error as tidelock prints it on a terminal.
+	proseError = regexp.MustCompile(`(?m)^error: `)
 	// otherHost matches a loopback address that stands for a further host.
 	otherHost = regexp.MustCompile(`\b127\.0\.0\.([2-9])\b`)
 	// exited matches the exit code that the shell prints after each command.
@@ -36,6 +43,13 @@ var (
 	// followed counts the pages, so that each has another address.
 	followed atomic.Uint32
 )
+
+// onTerminal defines a function of the shell that runs a command on a pseudo-terminal.
+const onTerminal = `on_terminal() {
+	SHELL=$BASH script -qec "$(printf '%q ' "$@")" /dev/null </dev/null | tr -d '\r'
+	return "${PIPESTATUS[0]}"
+}
+`
 
 // TestPagesAreTrue saves the files of a page, runs its commands in a shell, and compares what they
 // print. The nodes have the usual ports, on a loopback address of their own, as several tests may
@@ -86,7 +100,7 @@ func followIn(t *testing.T, dir, address, page string) {
 	var commands, want []string
 	fmt.Fprintf(&script, "set -m\ntrap 'kill -9 $(jobs -p); tidelock down >&2' EXIT\nln -s %s/* .\n",
 		programs.dir)
-	script.WriteString(installing(t, page))
+	script.WriteString(onTerminal + installing(t, page))
 	page = strings.ReplaceAll(page, "127.0.0.1", address)
 	page = otherHost.ReplaceAllString(page, address[:strings.LastIndex(address, ".")]+".$1")
 	page = strings.ReplaceAll(page, "tidelock up --", "tidelock up --gateway "+address+":8001 --")
@@ -165,6 +179,15 @@ func patternOf(output string) string {
 	return running.ReplaceAllString(pattern, `$1 +(leader|follower) .*`)
 }
 
+// clientCommands returns a regular expression for the names of the client commands.
+func clientCommands() string {
+	var names []string
+	for _, c := range client.New("client", program.Streams{}).Subcommands {
+		names = append(names, c.Name)
+	}
+	return strings.Join(names, "|")
+}
+
 // repeated returns commands that repeat one as a reader would, and print its last output. A reader
 // asks again until the cluster has settled, and repeats a request that fails, as in an election.
 // Once a command has used up its time, the page has failed, and no other is repeated. In a released
@@ -172,8 +195,10 @@ func patternOf(output string) string {
 func repeated(command, output string) string {
 	done := "false"
 	switch {
-	case strings.HasPrefix(command, "raft-client watch"): // it has no time limit of its own
+	case watching.MatchString(command): // it has no time limit of its own
 		return fmt.Sprint("timeout ", Patience.Seconds(), " ", command)
+	case requesting.MatchString(command) && proseError.MatchString(output):
+		command, done = "on_terminal "+command, "((exited == 0))"
 	case strings.TrimSpace(output) == "" || strings.HasSuffix(command, "&"):
 		return command
 	case settling.MatchString(command):

@@ -62,7 +62,7 @@ func TestEveryCommandIsDrawnOrExcused(t *testing.T) {
 	}
 	begins := func(line, words string) bool { return strings.HasPrefix(line+" ", words+" ") }
 	unused := slices.Concat(drawn, excused)
-	tables := regexp.MustCompile(`(?s)<!-- (?:raft-client|tidelock): go generate.*?: end -->`)
+	tables := regexp.MustCompile(`(?s)<!-- (?:client|tidelock): go generate.*?: end -->`)
 	row := regexp.MustCompile("(?m)^\\| `([a-z][a-z-]*(?: [a-z][a-z-]*)*)")
 	for _, found := range row.FindAllSubmatch(slices.Concat(tables.FindAll(page, -1)...), -1) {
 		command := string(found[1])

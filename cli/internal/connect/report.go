@@ -1,0 +1,70 @@
+package connect
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/prose"
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// BodyOf returns the body that Report prints for an error.
+func (o Options) BodyOf(err error) exit.Body { return exit.BodyOf(o.withRights(err)) }
+
+// Report prints an error and returns it marked by exit.Reported. A person gets a sentence on Err,
+// and a program a line of JSON on Out. line is the number of the line in a batch, or zero.
+func (o Options) Report(err error, line int) error {
+	report := o.reportJSON
+	if o.UsesProse && !o.JSON && program.IsTerminal(o.Out) {
+		report = o.reportProse
+	}
+	if printErr := report(err, line); printErr != nil {
+		return printErr
+	}
+	return exit.Reported(err)
+}
+
+func (o Options) reportJSON(err error, line int) error {
+	body := o.BodyOf(err)
+	body.Line = line
+	var text strings.Builder
+	if err := PrintJSON(&text, body); err != nil {
+		return err
+	}
+	w := o.Out
+	if o.JSON {
+		w = program.Plain(w)
+	} else if !mayBeOfScript(err) {
+		w = o.Advice(w)
+	}
+	_, err = io.WriteString(w, text.String())
+	return err
+}
+
+// callingCommands are the commands whose failures are those of a script.
+var callingCommands = []string{"call", "query", "batch", "import", "eval", "bench", "dev"}
+
+func (o Options) reportProse(err error, line int) error {
+	_, command, _ := strings.Cut(o.command, " ")
+	c := prose.Context{Endpoints: o.Addresses(), Line: line}
+	if o.Target != "" {
+		c.Endpoints = []string{o.Target}
+	}
+	w := o.Err
+	if c.IsOfScript = mayBeOfScript(err) && slices.Contains(callingCommands, command); c.IsOfScript {
+		w = program.Plain(w)
+	}
+	_, err = io.WriteString(w, prose.Of(o.withRights(err), c))
+	return err
+}
+
+// mayBeOfScript reports whether the message of an error may be a user's data. No script has a code
+// with a hyphen.
+func mayBeOfScript(err error) bool {
+	f, ok := errors.AsType[*core.Failure](err)
+	return ok && !strings.Contains(f.Code, "-")
+}

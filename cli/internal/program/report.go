@@ -1,0 +1,58 @@
+package program
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/prose"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// Report prints an error to w as Run does. The caller marks the error by exit.Reported.
+func Report(w io.Writer, c *cli.Context, err error) {
+	words := Line(c)
+	if len(words) == 0 {
+		words = []string{c.App.Name}
+	}
+	report(w, words, err, c.App.Metadata[proseKey] == true)
+}
+
+// report prints the error of a sorted command line.
+func report(w io.Writer, line []string, err error, isProse bool) {
+	name, path := nameOf(line[0]), line[1:]
+	if end := slices.IndexFunc(path, func(word string) bool { return word[0] == '-' }); end >= 0 {
+		path = path[:end]
+	}
+	if isProse {
+		fmt.Fprint(w, prose.Of(err, prose.Context{}))
+	} else {
+		fmt.Fprintln(w, name+":", quote.Lines(err.Error()))
+	}
+	if exit.Of(err) == exit.Usage {
+		quote.Fprintf(w, "Try: %s --help\n", strings.Join(append([]string{name}, path...), " "))
+	}
+}
+
+// asksForJSON is WantsJSON for a command line that may be invalid.
+func asksForJSON(words []string) bool {
+	output := os.Getenv("RAFT_OUTPUT")
+	for i, word := range words {
+		if word == "--" {
+			break
+		}
+		switch name, value, hasValue := strings.Cut(word, "="); {
+		case name != "--output" && name != "-output":
+		case hasValue:
+			output = value
+		case i+1 < len(words):
+			output = words[i+1]
+		}
+	}
+	return strings.EqualFold(strings.TrimSpace(output), "json")
+}
