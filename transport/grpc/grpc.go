@@ -19,6 +19,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/grpc/peerpb"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 	"github.com/tidelock-raft/tidelock/transport/link"
 )
 
@@ -55,12 +56,17 @@ type session struct {
 // does not reconnect: the loss of the connection ends the session.
 func connect(ctx context.Context, t *Transport, to link.Target) (link.Session, error) {
 	var dialled atomic.Bool
+	var dialErr atomic.Pointer[error] // gRPC passes on only its text
 	client, err := grpc.NewClient("passthrough:///"+string(to.Addr),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			if dialled.Swap(true) {
 				return nil, net.ErrClosed
 			}
-			return t.Dial(ctx, to)
+			conn, err := t.Dial(ctx, to)
+			if err != nil {
+				dialErr.Store(&err)
+			}
+			return conn, err
 		}),
 		// Package link makes and encrypts the connections.
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDisableServiceConfig(),
@@ -75,12 +81,15 @@ func connect(ctx context.Context, t *Transport, to link.Target) (link.Session, e
 	life, s.cancel = context.WithCancel(t.Context())
 	stop := context.AfterFunc(ctx, s.cancel) // ctx bounds the handshake only
 	err = s.handshake(life, t, to.Node)
-	if !stop() && err == nil {
+	if !stop() {
 		err = ctx.Err()
 	}
 	if err != nil {
 		_ = s.Close() // the handshake error is returned
-		return nil, fmt.Errorf("handshake: %w", err)
+		if failed := dialErr.Load(); failed != nil {
+			return nil, *failed
+		}
+		return nil, &trouble.HandshakeError{Transport: "grpc", Err: err}
 	}
 	return s, nil
 }

@@ -15,9 +15,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/browser"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 	"github.com/tidelock-raft/tidelock/transport/link"
 )
 
@@ -75,10 +77,15 @@ func connect(ctx context.Context, t *Transport, to link.Target) (link.Session, e
 		config: t.Config(), base: url.URL{Scheme: "http", Host: string(to.Addr)},
 		header: identityHeaders(t.Hello(to.Node)),
 	}
+	var dialErr atomic.Pointer[error]
 	s.client.Transport = &http.Transport{
 		// Package link makes and encrypts the connections.
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return t.Dial(ctx, to)
+			conn, err := t.Dial(ctx, to)
+			if err != nil {
+				dialErr.Store(&err)
+			}
+			return conn, err
 		},
 		MaxConnsPerHost: 1, DisableCompression: true, MaxResponseHeaderBytes: maxReplyBytes,
 	}
@@ -88,7 +95,10 @@ func connect(ctx context.Context, t *Transport, to link.Target) (link.Session, e
 	s.ctx, s.cancel = context.WithCancel(t.Context())
 	if err := s.do(ctx, http.MethodGet, helloPath, nil); err != nil {
 		_ = s.Close() // the handshake error is returned
-		return nil, fmt.Errorf("handshake: %w", err)
+		if failed := dialErr.Load(); failed != nil {
+			return nil, *failed
+		}
+		return nil, &trouble.HandshakeError{Transport: "http", Err: err}
 	}
 	return s, nil
 }

@@ -221,7 +221,7 @@ func (p *peer) lost(err error) {
 	p.taken, p.next = nil, 0
 	p.t.counters.dropped.Add(uint64(dropped))
 	p.used = time.Now() // so that the peer does not expire while it retries
-	err = p.t.explainShared(err, p.withCause(err))
+	err = p.explainHandshake(p.t.explainShared(err, p.withCause(err)))
 	p.trouble.Store(p.troubleOf(err))
 	reason := "unreachable"
 	if refused := (*RefusedError)(nil); errors.As(err, &refused) {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"syscall"
 
@@ -100,6 +101,20 @@ func (t *Transport) explainShared(err, cause error) error {
 		return err
 	}
 	return fmt.Errorf("%w: %w", errSharedRefused, err)
+}
+
+// explainHandshake replaces the error of a handshake that the peer has broken off without a reason,
+// as a node with another transport does. What a protocol says of that helps no operator.
+func (p *peer) explainHandshake(err error) error {
+	e, ok := errors.AsType[*trouble.HandshakeError](err)
+	hasReason := has[*RefusedError](err) || causeOf(p.withCause(err)) != trouble.Other
+	isCutShort := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
+		errors.Is(err, os.ErrDeadlineExceeded)
+	if !ok || hasReason || isCutShort {
+		return err
+	}
+	return fmt.Errorf("node %d closed the connection. Does it use --transport %s too, at this port "+
+		"and with the same TLS settings?", p.key.Node, e.Transport)
 }
 
 func has[E error](err error) bool {

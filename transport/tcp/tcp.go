@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/codec"
 	"github.com/tidelock-raft/tidelock/transport/internal/socket"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 	"github.com/tidelock-raft/tidelock/transport/link"
 )
 
@@ -45,7 +46,7 @@ func connect(ctx context.Context, t *Transport, to link.Target) (link.Session, e
 	}
 	if err := handshake(ctx, t, conn, to.Node); err != nil {
 		_ = conn.Close() // the handshake error is returned
-		return nil, fmt.Errorf("handshake: %w", err)
+		return nil, &trouble.HandshakeError{Transport: "tcp", Err: err}
 	}
 	s := &session{
 		conn: conn, out: socket.Wrap(conn.Conn), config: t.Config(),

@@ -37,3 +37,15 @@ var (
 
 // ErrFull is wrapped by the error of a client that a node refuses for its limit of connections.
 var ErrFull = errors.New("too many connections")
+
+// HandshakeError is the error of a handshake with a peer whose port has accepted the connection.
+type HandshakeError struct {
+	Transport string // the name of the dialling side's
+	Err       error
+}
+
+// Error names the step.
+func (e *HandshakeError) Error() string { return "handshake: " + e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *HandshakeError) Unwrap() error { return e.Err }
