@@ -1,13 +1,14 @@
 package node
 
 import (
-	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
@@ -56,11 +57,20 @@ func split(list string) []string {
 func parsePeer(flag, part string) (core.NodeID, string, error) {
 	text, address, found := strings.Cut(strings.TrimSpace(part), "=")
 	id, err := args.Node(text)
-	if err == nil && found && address == "" {
-		err = errors.New(`"" is not host:port`)
-	}
 	if err != nil {
-		return 0, "", exit.Usagef("--%s: %w", flag, err)
+		return 0, "", exit.Usagef("--%s: %w; write ID=HOST:PORT, such as %s", flag, err,
+			examplePeer(flag))
+	}
+	if found && address == "" {
+		return 0, "", exit.Usagef(`--%s: "" is not host:port`, flag)
 	}
 	return id, address, nil
+}
+
+func examplePeer(flag string) string {
+	port := defaults.BasePort
+	if flag == "peer-apis" {
+		port = defaults.APIPort
+	}
+	return fmt.Sprintf("2=%s:%d", defaults.Bind, port+2)
 }

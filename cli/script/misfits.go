@@ -21,9 +21,12 @@ type misfits struct {
 	first      []string
 }
 
-func (m *misfits) String() string {
+func (m *misfits) String() string { return m.describe(maxNamedMisfits) }
+
+// describe names at most n rows.
+func (m *misfits) describe(n int) string {
 	return fmt.Sprintf("rows of '%s' that do not fit their type: %d; %s", m.collection, m.count,
-		strings.Join(m.first, "; "))
+		strings.Join(m.first[:min(len(m.first), n)], "; "))
 }
 
 // addMisfits adds those of a page of a trial.

@@ -74,10 +74,8 @@ func (c *change) rollback(
 	}
 	switch c.language = uint32(running.number("language")); {
 	case c.language >= stepsLanguage:
+		c.verify = verify
 		return c.run(ctx, false, func() (answer, error) {
-			if err := verify(); err != nil {
-				return nil, err
-			}
 			if source, _ := running["source"].(string); skips {
 				c.warnOfSkippedFunction(source)
 			}
@@ -101,7 +99,8 @@ func (c *change) warnOfSkippedFunction(source string) {
 	}
 }
 
-// functionFailure returns the failure of a function rollback in err, or nil.
+// functionFailure returns the failure of a function rollback in err, or nil. Its message is
+// replicated, and so never changes.
 func functionFailure(err error) *core.Failure {
 	if f, ok := errors.AsType[*core.Failure](err); ok && strings.HasPrefix(f.Message, "rollback: ") {
 		return f

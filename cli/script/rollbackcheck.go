@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/progress"
+	"github.com/tidelock-raft/tidelock/cli/internal/prose"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -65,14 +66,16 @@ func (b *rollingBack) verify(
 		c.note(message)
 		return report, nil
 	}
-	advice := "correct the rows by commands or by the convert of a new version, or add " +
-		"--skip-checks to go back anyway"
-	if callsFunction {
-		advice = "the function rollback has run in the plan and may be the cause; try " +
-			"--skip-function --plan first; if that is refused too, " + advice + ", which keeps what " +
-			"the function writes"
+	steps := []string{
+		"correct the rows by commands or by the convert of a new version",
+		"or add --skip-checks to go back anyway",
 	}
-	return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: message + "; " + advice}}
+	if callsFunction {
+		steps[1] += ", which keeps what the function writes"
+		steps = slices.Insert(steps, 0, "the function rollback has run in the plan and may be the "+
+			"cause; try --skip-function --plan first")
+	}
+	return nil, &refusal{prose.Refusal(scripting.Refused, message, steps...)}
 }
 
 // recheck is the check of the rows after a rollback. Commands go on between verify and the switch,
@@ -124,7 +127,7 @@ func problemsOf(c *change, report answer, found []*misfits, mends bool) (problem
 	checked, _ := report["checked"].(string)
 	planned, _ := report["misfit"].(string)
 	for _, m := range found {
-		text, isPlanned := m.String(), strings.HasPrefix(planned, "rows of '"+m.collection+"'")
+		text, isPlanned := m.describe(1), strings.HasPrefix(planned, "rows of '"+m.collection+"'")
 		if mends {
 			text = "before the function rollback, " + text
 		}
@@ -160,13 +163,16 @@ func (b *rollingBack) planWay(
 	if err != nil {
 		return nil, err
 	}
-	verify := func() (answer, error) { return b.verify(ctx, c, sources) }
+	c.verify = func() (err error) {
+		report, err = b.verify(ctx, c, sources)
+		return err
+	}
 	c.language = uint32(running.number("language"))
 	hasBuilds := w.own > 0 && c.language >= stepsLanguage
 	if hasBuilds {
-		report, err = c.run(ctx, true, verify)
+		report, err = c.run(ctx, true, func() (answer, error) { return report, nil })
 	} else {
-		report, err = verify()
+		err = c.verify()
 	}
 	if source, _ := running["source"].(string); err == nil && b.skips {
 		c.warnOfSkippedFunction(source)

@@ -33,6 +33,9 @@ type change struct {
 	options  connect.Options // progress is written to Err
 
 	skipsChecks bool // --skip-checks: a check that fails only warns
+	// verify may refuse a rollback, after the indexes are built and before any warning of what the
+	// rollback does. It is nil for a push.
+	verify func() error
 
 	// For a rollout:
 	isPlanned     bool                          // a plan has checked the services, and has warned
@@ -96,6 +99,9 @@ func (c *change) run(
 	c.meter.Clear()
 	if err == nil && migrates {
 		err = c.judgeMisfits(ctx, true)
+	}
+	if err == nil && c.verify != nil {
+		err = c.verify()
 	}
 	if err == nil {
 		err = c.warnOfLosses(ctx)

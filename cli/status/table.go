@@ -82,10 +82,10 @@ func printRetained(w io.Writer, nodes []diagnose.Node) error {
 	at := time.Unix(0, earliest.Time).UTC()
 	var short string
 	if earliest.LacksMS > 0 {
-		short = fmt.Sprintf("; less than its %v can be undone",
+		short = fmt.Sprintf("; --history asks for %v",
 			time.Duration(earliest.KeepMS)*time.Millisecond)
 	}
-	_, err := fmt.Fprintf(w, "--history reaches back %v, to entry %d of %s%s\n",
+	_, err := fmt.Fprintf(w, "the last %v can be undone, back to entry %d of %s%s\n",
 		max(time.Since(at), 0).Round(time.Second), earliest.Index, at.Format(time.RFC3339Nano), short)
 	return err
 }

@@ -182,6 +182,7 @@ func run(ctx, moving context.Context, o Options) (outcome, error) {
 		for _, b := range blanks(&status) {
 			out.Notes = append(out.Notes, b.note)
 		}
+		out.isRunning = !o.Change.Plan && !o.JSON && isRunning(ctx, s, step.Node)
 		if status.Discovery != nil {
 			out.Notes = append(out.Notes, discoveryNote(status.Discovery, step.Node))
 		}

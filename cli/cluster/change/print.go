@@ -21,6 +21,8 @@ type outcome struct {
 	Notes  []string `json:"notes,omitempty"` // what replaces the placeholders in Start
 	added  core.NodeID
 	leader core.NodeID
+
+	isRunning bool // the added node answers, so a person needs no Start
 }
 
 // Text implements connect.Result.
@@ -43,7 +45,7 @@ func (o outcome) Text(w io.Writer) error {
 	if err := members.Table(&b, o.Members, o.leader, true); err != nil {
 		return err
 	}
-	if o.Start != "" {
+	if o.Start != "" && !o.isRunning {
 		quote.Fprintf(&b, "\nstart it with:\n  %s\n", o.Start)
 		for _, note := range o.Notes {
 			quote.Fprintf(&b, "%s\n", note)

@@ -46,6 +46,26 @@ func awaitMember(ctx context.Context, o connect.Options, id core.NodeID, index c
 	}
 }
 
+// contactTime is the time in which a leader hears from an added node that runs.
+const contactTime = 3 * pollEvery
+
+// isRunning reports whether the leader hears from a node that was just added.
+func isRunning(ctx context.Context, s *connect.Session, id core.NodeID) bool {
+	ctx, cancel := context.WithTimeout(ctx, contactTime)
+	defer cancel()
+	for {
+		g, _, _ := s.Group(ctx) // without it, the node is not known to run
+		if m := among(g.Members, []core.NodeID{id}); len(m) == 0 || m[0].Match > 0 {
+			return len(m) > 0
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(pollEvery / 4):
+		}
+	}
+}
+
 // waiter follows a node that was added by the entry at index.
 type waiter struct {
 	options connect.Options

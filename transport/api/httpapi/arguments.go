@@ -50,7 +50,7 @@ func (x *exchange) arguments() (a arguments, err error) {
 	if errors.Is(err, core.ErrTooLarge) {
 		return a, err
 	} else if err != nil {
-		return a, api.Malformed("arguments: %v", err)
+		return a, invalidJSON(err, `the body must be JSON, such as ["/home"]`)
 	}
 	size := len(text)
 	x.hold.Set(before + cap(data)) // the text is garbage
@@ -62,6 +62,15 @@ func (x *exchange) arguments() (a arguments, err error) {
 	}
 	err = x.fit(&a, x.options.Level)
 	return a, err
+}
+
+// invalidJSON returns the error for a text that package jsonvalue has refused. want describes a
+// valid text. That is all that a text of another format gets, which fails at its first character.
+func invalidJSON(err error, want string) error {
+	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok && e.Line == 1 && e.Column == 1 {
+		return api.Malformed("%s", want)
+	}
+	return api.Malformed("invalid JSON: %v", err)
 }
 
 // fit gives the arguments of a call, which are read in the exact form, the form that the machine

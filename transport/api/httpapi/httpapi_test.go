@@ -60,8 +60,10 @@ func TestCallsTakeArgumentsInOrderAndByName(t *testing.T) {
 			`{"value":[{"@bytes":"/w=="},[1,null],{"@map":[[7,1]]}],"index":3}`},
 		{"POST", "/v1/commands/order", `["d","x",0]`, 422, `{"error":"empty","message":"an order of ` +
 			`nothing"}`},
-		{"POST", "/v1/commands/order", "[1,\n 2 3]", 400, `{"error":"malformed","message":"arguments: ` +
-			`line 2, column 4: '3' where a comma or ] is due"}`},
+		{"POST", "/v1/commands/order", "[1,\n 2 3]", 400, `{"error":"malformed","message":"invalid ` +
+			`JSON: line 2, column 4: '3' where a comma or ] is due"}`},
+		{"POST", "/v1/commands/order", "page=/home", 400, `{"error":"malformed","message":"the body ` +
+			`must be JSON, such as [\"/home\"]"}`},
 		{"POST", "/v1/commands/order", `{"colour":1}`, 400, `{"error":"malformed","message":"order has ` +
 			`no parameter colour; parameters: id, item, count"}`},
 		{"POST", "/v1/commands/order", `"x"`, 400, `malformed`},

@@ -174,7 +174,7 @@ func (x *exchange) convertLine(free, text []byte) ([]byte, error) {
 	case errors.Is(err, core.ErrTooLarge):
 		return free, err
 	case err != nil:
-		return free, api.Malformed("%v", err)
+		return free, invalidJSON(err, "each line of the body must be a JSON object")
 	}
 	return data, x.hold.Take(callCopies*len(data), len(text))
 }
