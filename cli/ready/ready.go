@@ -14,8 +14,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -186,12 +188,15 @@ func probe(ctx context.Context, o Options) (err error) {
 	} else if o.Safe {
 		path, state = "/safez", "safe"
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+path, nil)
+	var hasAnswered atomic.Bool
+	trace := &httptrace.ClientTrace{GotFirstResponseByte: func() { hasAnswered.Store(true) }}
+	request, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), http.MethodGet,
+		url+path, nil)
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}
 	response, err := transport.RoundTrip(request)
-	if err != nil && strings.Contains(err.Error(), "malformed HTTP") { // net/http has no type for it
+	if err != nil && hasAnswered.Load() && ctx.Err() == nil {
 		return exit.Mark(fmt.Errorf("%s answers, but not in HTTP: ready needs the address of a server "+
 			"that runs the API http; see --api", o.Address), client.ErrUnavailable)
 	}

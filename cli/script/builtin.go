@@ -114,6 +114,7 @@ func (c *change) checkSuccession(ctx context.Context, running answer) error {
 // there may not here.
 func (s session) withRemedy(ctx context.Context, src scripting.Source, why error) error {
 	f, ok := errors.AsType[*core.Failure](why)
+	// The message is replicated, and so never changes.
 	if ok && f.Code == scripting.Refused && strings.Contains(f.Message, "the one that runs is") {
 		return &core.Failure{Code: f.Code, Message: f.Message + ". Only a machine that has never " +
 			"stored a row takes another script, once raft-client cluster upgrade has run; to run this " +

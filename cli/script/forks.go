@@ -257,9 +257,10 @@ func (j *jump) warnOfStep(ctx context.Context, later []scripting.Rewrite) bool {
 		faults = append(faults, "has skipped "+strings.Join(lacks, ", "))
 	}
 	if len(faults) > 0 {
-		j.warn("the machine has not run the same scripts as %s before version %d, so it %s; unless that "+
-			"is intended, restore a backup from before that, and repeat the push", j.template[0].machine,
-			j.version, strings.Join(faults, ", and "))
+		// An earlier push has done that, so it is no risk of this one.
+		j.c.remark(fmt.Sprintf("the machine has not run the same scripts as %s before version %d, so "+
+			"it %s; unless that is intended, restore a backup from before that, and repeat the push",
+			j.template[0].machine, j.version, strings.Join(faults, ", and ")))
 	}
 	return len(faults) > 0
 }

@@ -65,6 +65,7 @@ func (c *change) guardInvariant(ctx context.Context, tried answer) error {
 	case checked["verdict"] == reserved.InvariantBreaks:
 		advice := "correct convert, or add --skip-checks"
 		// After migrate, the entry refuses whatever the flags are, if it can finish the invariant.
+		// The machine's answer has no field for that, and its texts never change.
 		if strings.HasPrefix(why, "the invariant fails after migrate") {
 			advice = "correct migrate, or the rows if they were wrong before; --skip-checks pushes " +
 				"anyway only if the invariant exceeds the limits of a call, as on a large machine"

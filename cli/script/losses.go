@@ -83,11 +83,6 @@ func (c *change) checkRepetition(ctx context.Context, query []byte, losses answe
 		"let migrate leave the migrated rows alone or, if it does, add --skip-checks"}
 }
 
-// noRisk matches the warnings that do not say that this push may harm data.
-var noRisk = quote.Pattern(`^(the machine has stored no row|raft-client export of` +
-	`|the machine has not run the same scripts` + // an earlier push has done that; see warnOfPast
-	`|this user may not (list the machines|read the script of the template))`) // see checkName
-
 // warn prints a warning about the data, once.
 func (c *change) warn(warning string) {
 	if c.addRisk(warning) {
@@ -98,16 +93,23 @@ func (c *change) warn(warning string) {
 // note is warn, but for a program it leaves the warning to withNotes. Programs of earlier releases
 // expect nothing more on standard error.
 func (c *change) note(warning string) {
-	if !c.options.JSON {
-		c.warn(warning)
-	} else if c.addRisk(warning) {
+	if c.addRisk(warning) {
+		c.remark(warning)
+	}
+}
+
+// remark is note for a warning that does not say that this push may harm data.
+func (c *change) remark(warning string) {
+	if c.options.JSON {
 		c.notes = append(c.notes, warning)
+	} else {
+		quote.Fprintf(c.options.Err, "warning: %s\n", warning)
 	}
 }
 
 // addRisk records a warning for the gate, and reports whether it is new.
 func (c *change) addRisk(warning string) (isNew bool) {
-	if isNew = !slices.Contains(c.risks, warning); isNew && !noRisk().MatchString(warning) {
+	if isNew = !slices.Contains(c.risks, warning); isNew && !reserved.IsHarmless(warning) {
 		c.risks = append(c.risks, warning)
 	}
 	return isNew
@@ -124,12 +126,10 @@ func (c *change) withNotes(a answer) answer {
 	return a
 }
 
-// listHint matches the commands that a warning proposes. The script does not know its machine.
-var listHint = quote.Pattern(`raft-client (timers|calls) list$`)
-
-// withMachine adds the machine of o to the command at the end of a warning.
+// withMachine adds the machine of o to the command at the end of a warning. The script does not
+// know its machine.
 func withMachine(warning string, o connect.Options) string {
-	if listHint().MatchString(warning) {
+	if reserved.EndsWithCommand(warning) {
 		return warning + connect.MachineSuffix(o)
 	}
 	return warning

@@ -95,7 +95,7 @@ func (p *pushing) checkName(
 		case err != nil && running == nil: // nothing suggests another name
 			return nil
 		case core.IsDenied(err):
-			c.note("this user may not list the machines, so the push cannot tell whether it gives a " +
+			c.remark("this user may not list the machines, so the push cannot tell whether it gives a " +
 				"template a script of another name")
 			return nil
 		case err != nil:
@@ -105,8 +105,8 @@ func (p *pushing) checkName(
 		}):
 			return nil
 		case running == nil:
-			c.note("this user may not read the script of the template, so the push cannot compare the " +
-				"names of the scripts")
+			c.remark("this user may not read the script of the template, so the push cannot compare " +
+				"the names of the scripts")
 			return nil
 		}
 		what = "other machines are created like this one, which"

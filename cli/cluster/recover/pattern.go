@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
@@ -94,7 +93,7 @@ func (b *batch) run(ctx context.Context) (*batchOutcome, error) {
 // plan returns the machines that need a recovery, and can have one. It begins again if a node
 // contradicts the survey: the recoveries that an interrupted run has begun may end meanwhile.
 func (b *batch) plan(ctx context.Context) (planned []*fleet.Machine, err error) {
-	isContradicted := func(m *fleet.Machine) bool { return isNeedless(m.Err) }
+	isContradicted := func(m *fleet.Machine) bool { return isRefused(m.Err) }
 	for attempt := 1; ; attempt++ {
 		if b.seen, err = look(ctx, b.cluster); err != nil {
 			return nil, err
@@ -177,7 +176,7 @@ func (b *batch) planOne(ctx context.Context, m *fleet.Machine, _ connect.Options
 	for i := 1; i < planAttempts && errors.Is(err, client.ErrUnavailable); i++ {
 		r, err = b.cluster.RecoverMachine(ctx, asked)
 	}
-	if isNeedless(err) && b.seen.hasMajority(m.Group) { // it elects a leader
+	if isRefused(err) && b.seen.hasMajority(m.Group) { // it elects a leader
 		leaveAlone(m)
 		return nil
 	}
@@ -190,11 +189,10 @@ func (b *batch) planOne(ctx context.Context, m *fleet.Machine, _ connect.Options
 	return nil
 }
 
-// isNeedless reports whether a node has refused a recovery because the machine has a leader or a
-// majority. Released nodes give that refusal no code of its own.
-func isNeedless(err error) bool {
+// isRefused reports whether a node has found that a machine needs no recovery, or can have none.
+func isRefused(err error) bool {
 	f, ok := errors.AsType[*core.Failure](err)
-	return ok && strings.Contains(f.Message, "nothing has to be recovered")
+	return ok && f.Code == directory.CodeInvalid
 }
 
 // recoverOne is the fleet.Work that carries out the plan of a machine.

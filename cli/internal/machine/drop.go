@@ -17,6 +17,7 @@ import (
 const dropPatience = 2 * time.Second
 
 // lackLogged begins what a node logs if it deletes a replica that the archive is not known to have.
+// Released clients and nodes use these words too, so they never change.
 const lackLogged = "the archive of the dropped machine "
 
 // dropper is the part of client.Client that drop needs.

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
@@ -95,6 +96,11 @@ func parseSelection(c *cli.Context, isJSON bool) (diagnose.Selection, error) {
 	if c.NArg() > 0 && c.Args().First() == "" {
 		return diagnose.Selection{}, exit.Usagef("the pattern must not be empty")
 	}
+	if pattern := c.Args().First(); pattern != "" && (access.Machines{pattern}).Check() != nil {
+		return diagnose.Selection{}, exit.Usagef("the pattern must be a name of lower-case letters, "+
+			"digits, - and _, or its beginning and a *, got %.80q%s", pattern,
+			connect.QuotingHint(pattern))
+	}
 	s, err := diagnose.ParseSelection(func(name string) string {
 		switch {
 		case name == "name":
@@ -106,9 +112,6 @@ func parseSelection(c *cli.Context, isJSON bool) (diagnose.Selection, error) {
 	})
 	if err == nil {
 		return s, nil
-	}
-	if rest, ok := strings.CutPrefix(err.Error(), "name "); ok {
-		return s, exit.Usagef("the pattern %s%s", rest, connect.QuotingHint(c.Args().First()))
 	}
 	return s, exit.Usagef("--%v", err)
 }

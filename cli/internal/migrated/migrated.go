@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment"
@@ -19,15 +18,11 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// phrase is in the note about a migration that would be repeated, since release 0.8. Nodes of that
-// release make no trial, and have the note for every migrate.
-const phrase = "was rolled back, and the data has stayed migrated"
-
 // IsNote reports whether a note of reserved.Losses says that migrate is not known to be repeatable
-// on data that is migrated already.
+// on data that is migrated already. Nodes of release 0.8 have the note for every migrate.
 func IsNote(note any) bool {
 	text, _ := note.(string)
-	return strings.Contains(text, phrase)
+	return reserved.RepeatsMigration(text)
 }
 
 // IsUndone reports whether the retained log of a machine shows that undos have taken back all
@@ -152,7 +147,7 @@ func callsRollback(m *scripting.Machine, e *core.Entry) bool {
 // hasNote reports whether a machine may answer the query losses with the note.
 func hasNote(m *scripting.Machine, losses []byte) bool {
 	result := m.Query(losses)
-	return result.Failure != nil || bytes.Contains(result.Value, []byte(phrase))
+	return result.Failure != nil || reserved.RepeatsMigration(string(result.Value))
 }
 
 // hasUndone reports whether undos have taken back the migration of a push, and the rows that its

@@ -139,7 +139,7 @@ func ParseCell(dst, cell []byte, hasSemicolons bool) ([]byte, error) {
 		cell = bytes.Replace(cell, mark, []byte("."), 1)
 	}
 	dst, err := jsonvalue.Exact(0).Parse(dst, cell)
-	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok && isTooLarge(e) {
+	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok && e.IsInexact {
 		return dst, fmt.Errorf("%.40q has an integer of 2^53 or more, which a number cannot hold "+
 			"exactly; keep it as text: declare the parameter as string, add --type COLUMN=text, or, "+
 			"within JSON, put it in quotes", cell)

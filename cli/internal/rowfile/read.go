@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/words"
 	"github.com/tidelock-raft/tidelock/core/msgpack"
@@ -171,7 +170,7 @@ func (r *Reader) object(text []byte) (err error) {
 	}
 	r.buf, err = jsonvalue.Exact(0).Arguments(r.buf, text)
 	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok {
-		if isTooLarge(e) {
+		if e.IsInexact {
 			return fmt.Errorf("column %d: %s, in quotes", e.Column, e.Reason)
 		}
 		return fmt.Errorf("invalid JSON at column %d: %s", e.Column, e.Reason)
@@ -195,9 +194,6 @@ func (r *Reader) object(text []byte) (err error) {
 	}
 	return nil
 }
-
-// isTooLarge reports whether valid JSON was refused for an integer of 2^53 or more.
-func isTooLarge(e *jsonvalue.SyntaxError) bool { return strings.HasPrefix(e.Reason, "integer ") }
 
 // nextName returns the name of the row's next field as a string, which most rows share with the one
 // before.

@@ -15,13 +15,14 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // This file describes what a rollback has left in the data, and a push would take up again.
 
 // repeatedMigration returns a note for each migration that a rollback has left in the data, unless
-// the migrate of next is harmless. Clients recognize a note by its words up to the semicolon, so
-// these must never change. They refuse the push unless isRepeatable. next is of no use afterwards.
+// the migrate of next is harmless. Clients refuse the push unless isRepeatable. next is of no use
+// afterwards.
 func (v *View) repeatedMigration(next *script.Script) (notes []string, isRepeatable bool) {
 	at := slices.Index(v.v.Names(), stored.MigratedName)
 	if at < 0 || !takeover.Migrates(next, v.s) {
@@ -31,8 +32,8 @@ func (v *View) repeatedMigration(next *script.Script) (notes []string, isRepeata
 	script.Walk(v.v, at, func(p state.Pair) {
 		left := script.VersionIn(p.Val)
 		if !v.installed.KeepsMigrateSince(v.s, left) && try().what != "" {
-			notes = append(notes, fmt.Sprintf("version %d was rolled back, and the data has stayed "+
-				"migrated; migrate of version %d would run on it with from = %d, and %s", left,
+			notes = append(notes, fmt.Sprintf("version %d "+reserved.NoteMigrated+
+				"; migrate of version %d would run on it with from = %d, and %s", left,
 				next.Version, v.s.Version, try().what))
 		}
 	})

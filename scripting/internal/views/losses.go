@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Losses answers the query @losses. It is a query, so it serves every version of the language
@@ -41,7 +42,7 @@ func (v *View) Losses(a *requests.Arguments) core.Result {
 	}
 	warnings := []any{}
 	if next.IsFirst {
-		warnings = append(warnings, fmt.Sprintf("the machine has stored no row, so %s replaces %s; "+
+		warnings = append(warnings, fmt.Sprintf(reserved.NoteFirstScript+", so %s replaces %s; "+
 			"no rollback returns to that", target.Name, v.installed.Label))
 		return requests.Reply(map[string]any{"warnings": warnings})
 	}
@@ -94,8 +95,9 @@ func (v *View) endedExports(language uint32) []string {
 	if release == "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("raft-client export of release %s and earlier cannot read a machine "+
-		"whose script runs in version %d of the language; update those clients", release, language)}
+	return []string{fmt.Sprintf(reserved.NoteOldExport+" release %s and earlier cannot read a "+
+		"machine whose script runs in version %d of the language; update those clients", release,
+		language)}
 }
 
 // unfit returns why a script cannot run the call of a timer, or an empty string.
@@ -127,7 +129,7 @@ func (v *View) strandedTimers(next *script.Script) (warnings []string) {
 	}
 	fate := "lost when due, unless a later version can run them by then"
 	if next.Rules.HeldTimers || effects.HoldsIn(v.effects) {
-		fate = "held when due, until a later version can run them; see raft-client timers list"
+		fate = "held when due, until a later version can run them; see " + reserved.NoteListTimers
 	}
 	for _, why := range slices.Sorted(maps.Keys(counts)) {
 		warnings = append(warnings, fmt.Sprintf("version %d %s, so it cannot run %s; such timers are %s",
@@ -169,7 +171,7 @@ func (v *View) strandedCalls(next *script.Script) (warnings []string) {
 	})
 	for _, why := range slices.Sorted(maps.Keys(counts)) {
 		warnings = append(warnings, fmt.Sprintf("version %d %s, so it cannot take the answers to %s; "+
-			"such calls are held; see raft-client calls list", next.Version, why,
+			"such calls are held; see "+reserved.NoteListCalls, next.Version, why,
 			lint.Counted(counts[why], "outside call")))
 	}
 	return warnings

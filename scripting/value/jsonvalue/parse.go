@@ -14,6 +14,7 @@ import (
 type SyntaxError struct {
 	Line, Column int // from 1; columns count characters
 	Reason       string
+	IsInexact    bool // the JSON is valid, but has an integer of 2^53 or more
 }
 
 // Error reads "line 1, column 5: reason".
@@ -207,8 +208,10 @@ func (p *parser) number(dst []byte) ([]byte, error) {
 		return dst, p.fail(start, "a number that begins with 0")
 	case p.at == len(p.text) || p.text[p.at] != '.' && p.text[p.at]|' ' != 'e':
 		if n > value.MaxInteger || n == value.MaxInteger && !p.takesMaxInteger {
-			return dst, p.fail(start, "integer %s: integers are exact below 2^53 only; send it as text",
+			err := p.fail(start, "integer %s: integers are exact below 2^53 only; send it as text",
 				clip(p.text[start:p.at]))
+			err.(*SyntaxError).IsInexact = true
+			return dst, err
 		}
 		f := float64(n)
 		if isNegative {
