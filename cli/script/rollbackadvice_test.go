@@ -68,3 +68,18 @@ func TestAdviceOfAnUncheckedRollbackMendsTheCommands(t *testing.T) {
 	f.must(f.on("t-1", "upgrade"))
 	f.must(f.calls("t-1", "touch", "a"))
 }
+
+func TestRefusedRollbackNamesOneRowAndDoesNotWarnOfItsEffects(t *testing.T) {
+	f := tenants{new(connecttest.Fleet), t}
+	f.AddIn(t, "t-1", typedApp(1, "integer", ""), 12)
+	f.must(f.push(t.Context(), typedApp(2, "string", "migrate = function() end,")))
+	f.must(f.calls("t-1", "put", "a", `"x"`))
+	f.must(f.calls("t-1", "put", "b", `"x"`))
+	for _, line := range []string{"rollback", "rollback --plan"} {
+		got := f.on("t-1", strings.Fields(line)...)
+		wantText(t, got.Out, "do not fit their type: 2; the row", 1)
+		wantText(t, got.Out, "; the row", 1)
+		wantText(t, got.Err, "stays migrated", 0)
+	}
+	wantText(t, f.on("t-1", "rollback", "--skip-checks").Err, "stays migrated", 1)
+}

@@ -79,6 +79,15 @@ func TestChanges(t *testing.T) {
 	}
 }
 
+func TestAddDoesNotSayHowToStartANodeThatRuns(t *testing.T) {
+	cluster := clusterForTest(nil)
+	cluster.Nodes["h:1"].Groups[0].Members = []core.MemberStatus{{ID: 4, Alive: true, Match: 1}}
+	got := cluster.Run(t, commands, "", "cluster", "add", "4", "k:9004", "--endpoints", "h:1")
+	if got.Code != exit.OK || strings.Contains(got.Out, "start it") {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestChangeForPrograms(t *testing.T) {
 	got := clusterForTest(nil).Run(t, commands, "", "cluster", "add", "4", "k:9004", "--output",
 		"json", "--endpoints", "h:1")

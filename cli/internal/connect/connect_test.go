@@ -18,6 +18,7 @@ import (
 )
 
 func TestParseEndpoints(t *testing.T) {
+	const form = "write HOST:PORT, or ID=HOST:PORT"
 	got, err := ParseEndpoints("127.0.0.1:8102, 7=example.org:99,[::1]:80,h:8200")
 	want := []Endpoint{
 		{2, "127.0.0.1:8102"}, {7, "example.org:99"}, {0, "[::1]:80"}, {0, "h:8200"},
@@ -31,8 +32,8 @@ func TestParseEndpoints(t *testing.T) {
 		":8101":                            `--endpoints: ":8101" is not host:port or id=host:port`,
 		"a:0":                              `--endpoints: "a:0" is not host:port or id=host:port`,
 		"a:65536":                          `--endpoints: "a:65536" is not host:port or id=host:port`,
-		"0=a:1":                            `--endpoints: "0" is not the id of a node`,
-		"x=a:1":                            `--endpoints: "x" is not the id of a node`,
+		"0=a:1":                            `--endpoints: "0" is not the id of a node; ` + form,
+		"x=a:1":                            `--endpoints: "x" is not the id of a node; ` + form,
 		strings.Repeat("a:1,", 64) + "a:1": `--endpoints has 65 addresses, the limit is 64`,
 	} {
 		if _, err := ParseEndpoints(list); !errors.Is(err, exit.ErrUsage) || err.Error() != text {

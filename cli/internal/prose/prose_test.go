@@ -30,7 +30,8 @@ func TestErrorsBecomeSentences(t *testing.T) {
 	for want, err := range map[string]error{
 		"no node answers at 127.0.0.1:8101 (connection refused). " +
 			"Is the cluster running?": unavailable(refused),
-		"wait for node 4: no node answers at db:8101 (timeout); it stays added. " +
+		"wait for node 4: no node answers at db:8101 (connection refused, timeout); it stays " +
+			"added. " +
 			askWhy: fmt.Errorf("wait for node 4: %w; it stays added",
 			unavailable(refused, os.ErrDeadlineExceeded)),
 		"no node answers at db (the name does not resolve). Is the cluster " +

@@ -178,6 +178,6 @@ func TestUpWarnsOfAScriptThatDoesNotRun(t *testing.T) {
 	script := fileWith(t, "kv.lua", ownRows)
 	flags, push := "--config "+l.config+" --script "+script, "script push "+script+" --endpoints "
 	l.up(t, flags, exit.OK, "runs the script of its data, kv v4")
-	l.up(t, "status", exit.OK, "To replace the script, run: raft-client "+push+l.gateway)
-	l.up(t, flags, exit.OK, "If you have changed the file, run: raft-client "+push+l.gateway)
+	l.up(t, "status", exit.OK, "To replace the script, run: tidelock "+push+l.gateway)
+	l.up(t, flags, exit.OK, "If you have changed the file, run: tidelock "+push+l.gateway)
 }
