@@ -65,7 +65,7 @@ func Outdated() *core.Failure {
 // NotUpgraded returns the failure with CodeNotUpgraded.
 func NotUpgraded() *core.Failure {
 	return &core.Failure{Code: CodeNotUpgraded, Message: "users are not possible while the " +
-		"cluster may have nodes of earlier versions; run raft-client cluster upgrade"}
+		"cluster may have nodes of earlier versions; run tidelock cluster upgrade"}
 }
 
 // Append appends the encoding of s to dst.

@@ -65,7 +65,7 @@ func describeSilent(
 		case p == nil:
 			problem = "is new (add it without --force, and it votes once it has caught up)"
 		case p.Active || p.ID == s.ID || p.Barred:
-			problem = "cannot confirm writes (see raft-client cluster why)"
+			problem = "cannot confirm writes (see tidelock cluster why)"
 		case movedTo(steps, m.ID) != "":
 			problem = fmt.Sprintf("does not answer at %s (check the address, and start the node there "+
 				"first)", movedTo(steps, m.ID))
@@ -91,7 +91,7 @@ func suggestPromotion(now, next []core.Member, silent map[core.NodeID]bool, n in
 	if n <= 0 || len(ids) < n {
 		return ""
 	}
-	return "; to avoid that, first run raft-client cluster promote " + strings.Join(ids[:n], " ")
+	return "; to avoid that, first run tidelock cluster promote " + strings.Join(ids[:n], " ")
 }
 
 // countVoters counts the voters, and those that answer. A new voter has not answered yet.

@@ -57,7 +57,7 @@ func (g *group) mayChange(status raft.Status, c *Call, out *Effects) bool {
 		g.refuse(c, core.ErrBusy, out) // it ends soon, and may change nothing that an operator sees
 	case g.change != nil || !g.raft.Settled():
 		g.fail(c, codePending, "another change of the members is under way; try again when it has "+
-			"ended, or run raft-client cluster why to see what it waits for", out)
+			"ended, or run tidelock cluster why to see what it waits for", out)
 	default:
 		return true
 	}
@@ -215,7 +215,7 @@ func applySteps(m core.Membership, change core.Change) ([]core.Member, error) {
 		if change, ok := steps[s.Op]; !ok {
 			return nil, fmt.Errorf("%w: unknown operation %q", errStep, s.Op)
 		} else if known == (s.Op == core.ChangeAdd) {
-			return nil, fmt.Errorf("%w: node %d is %s member; raft-client cluster members lists them",
+			return nil, fmt.Errorf("%w: node %d is %s member; tidelock cluster members lists them",
 				errStep, s.Node, map[bool]string{true: "already a", false: "not a"}[known])
 		} else if problem := change(&next, at, s); problem != "" {
 			return nil, fmt.Errorf("%w: node %d %s", errStep, s.Node, problem)

@@ -196,7 +196,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 	id := leader.engine.config.Node
 	other := id%3 + 1
 	const wrong = "invalid: change of membership: "
-	const list = "; raft-client cluster members lists them"
+	const list = "; tidelock cluster members lists them"
 	for what, c := range map[string]struct {
 		q    core.Request
 		want string
@@ -491,7 +491,7 @@ func TestRefusalSuggestsLearnersThatAnswer(t *testing.T) {
 	now := []core.Member{{ID: 1, Role: core.Voter}, {ID: 2, Role: core.Voter},
 		{ID: 3, Role: core.Voter}, {ID: 4}, {ID: 5}, {ID: 6}}
 	silent := map[core.NodeID]bool{1: false, 2: false, 3: false, 4: true, 5: false, 6: false}
-	const promote = "; to avoid that, first run raft-client cluster promote "
+	const promote = "; to avoid that, first run tidelock cluster promote "
 	for _, c := range []struct {
 		next []core.Member
 		n    int

@@ -20,7 +20,7 @@ func raiseLevel(s raft.Status, level core.FeatureLevel) (next core.Membership, e
 		case !p.Active && p.ID != s.ID && next.Epoch != 0:
 		case !p.Active && p.ID != s.ID && p.Member.Role == core.Learner:
 			return next, fmt.Errorf("node %d does not answer; start the silent learners, or if they are "+
-				"gone for good, run raft-client cluster remove %s", p.ID, silentLearners(s))
+				"gone for good, run tidelock cluster remove %s", p.ID, silentLearners(s))
 		case !p.Active && p.ID != s.ID:
 			return next, fmt.Errorf("node %d does not answer", p.ID)
 		case p.Level < level:

@@ -101,7 +101,7 @@ func TestRefusedLevelNamesTheRemovalOfSilentLearners(t *testing.T) {
 		m := core.Member{ID: core.NodeID(id + 2), Role: role}
 		s.Peers = append(s.Peers, raft.Peer{ID: m.ID, Member: m, Active: m.ID == 4})
 	}
-	const want = "run raft-client cluster remove 2 5"
+	const want = "run tidelock cluster remove 2 5"
 	_, err := raiseLevel(s, core.FeatureLevel3)
 	if err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)

@@ -210,7 +210,7 @@ type replayError struct {
 func (e replayError) Error() string {
 	return fmt.Sprintf("node %d does not serve this machine: its replay gives another state at index "+
 		"%d than its earlier run. A library, a machine in Go or the release has probably changed: "+
-		"start the previous binary, or see raft-client cluster why", e.node, e.index)
+		"start the previous binary, or see tidelock cluster why", e.node, e.index)
 }
 
 func (replayError) Is(target error) bool { return target == core.ErrQuarantined }

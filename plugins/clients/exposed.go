@@ -15,7 +15,7 @@ func (s *Server) WarnIfExposed() {
 	for _, p := range s.ports {
 		if a, ok := p.Addr().(*net.TCPAddr); ok && !a.IP.IsLoopback() {
 			s.config.Env.Log.Warn("no access control: anyone who reaches this address can read, write "+
-				"and change the cluster; run raft-client access enable, or silence this with --insecure",
+				"and change the cluster; run tidelock access enable, or silence this with --insecure",
 				"clients", a.String())
 			return
 		}

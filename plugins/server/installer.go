@@ -140,7 +140,7 @@ func (i *installer) logScript() {
 		return
 	}
 	i.log.Warn("the local script differs from the one in the log, which runs; "+
-		"raft-client script push installs it", "runs", runs.String(), "index", uint64(runs.Index),
+		"tidelock script push installs it", "runs", runs.String(), "index", uint64(runs.Index),
 		"local", local.Name, "local-sha256", fmt.Sprintf("%x", sha256.Sum256(local.Text))[:12])
 }
 

@@ -78,7 +78,7 @@ func warnIfMoved(c Config, store core.Store, state core.State) error {
 	for _, m := range list {
 		if was, isMember := held.Find(m.ID); isMember {
 			c.Log.Warn("the log has another address for a node than the flags, and the log counts. If "+
-				"the node has moved, run raft-client cluster address, unless that was done",
+				"the node has moved, run tidelock cluster address, unless that was done",
 				"member", uint64(m.ID), "log", was.Addr, "flags", m.Addr)
 		}
 	}

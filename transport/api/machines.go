@@ -53,7 +53,7 @@ func resolve(ctx context.Context, s core.Service, name string) (core.MachineServ
 	defer cancel()
 	view, err := host.OnMachine(ctx, name)
 	if errors.Is(err, core.ErrNoMachine) {
-		return nil, noMachineError(fmt.Sprintf("there is no machine %s; see raft-client machine list",
+		return nil, noMachineError(fmt.Sprintf("there is no machine %s; see tidelock machine list",
 			name))
 	}
 	if err != nil && OutcomeOf(err).Carried != No { // whatever the host has tried, it was no request

@@ -121,7 +121,7 @@ func (c Cluster) provision(r directory.Request) (bool, error) {
 	case f.Code == directory.CodeInvalid && (strings.Contains(f.Message, `json: unknown field "`) ||
 		strings.Contains(f.Message, `unknown verb "`)):
 		err = &core.Failure{Code: access.CodeNotUpgraded, Message: fmt.Sprintf("the node runs an "+
-			"earlier version, in which only raft-client creates and drops machines (%s)", f.Message)}
+			"earlier version, in which only the command line creates and drops machines (%s)", f.Message)}
 	}
 	return outcome.Changed, err
 }

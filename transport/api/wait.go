@@ -287,7 +287,7 @@ func (w *waiter) do(ctx context.Context, kind core.RequestKind, data []byte) (co
 
 func cannotWait() error {
 	return &core.Failure{Code: "no_wait", Message: "clients can wait only for a script in version 7 " +
-		"of the language; see raft-client script upgrade"}
+		"of the language; see tidelock script upgrade"}
 }
 
 // otherForm returns a call that may wait for one that may not, and the reverse.

@@ -89,7 +89,7 @@ func (c *Client) needLevel(ctx context.Context, level core.FeatureLevel) error {
 	}
 	if got != 0 && got < level {
 		return failure(access.CodeNotUpgraded, "this needs feature level %d, and the cluster is at %d; "+
-			"when all nodes run this version, run raft-client cluster upgrade", level, got)
+			"when all nodes run this version, run tidelock cluster upgrade", level, got)
 	}
 	return nil
 }

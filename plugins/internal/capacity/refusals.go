@@ -24,7 +24,7 @@ func diskRefusal(c *Command, r *replica, full *member, want demand) *core.Failur
 	if d.LacksInodes {
 		return &core.Failure{Code: core.CodeDiskFull, Message: fmt.Sprintf(
 			"machine %s cannot take this command: the disk of node %d is out of inodes. The command was "+
-				"not executed. Remove files on node %[2]d: raft-client cluster why", machine, full.id)}
+				"not executed. Remove files on node %[2]d: tidelock cluster why", machine, full.id)}
 	}
 	what := "cannot grow"
 	if want.effect <= shrinks {
@@ -36,7 +36,7 @@ func diskRefusal(c *Command, r *replica, full *member, want demand) *core.Failur
 		remedy = fmt.Sprintf("Free space on node %d", full.id)
 	case r.IsGrowing && r.Events >= minNamedEvents && r.Events > r.next.state/2:
 		remedy = fmt.Sprintf("Events take %s, and a size limit drops those beyond a quarter of it: "+
-			"raft-client machine set %s --max-size SIZE; or free space on node %d", inUnits(r.Events),
+			"tidelock machine set %s --max-size SIZE; or free space on node %d", inUnits(r.Events),
 			quote.Shell(machine), full.id)
 	}
 	return &core.Failure{Code: core.CodeDiskFull, Message: fmt.Sprintf(
@@ -64,23 +64,23 @@ func advice(machine string, r *replica, remedy string, size, used int64) string 
 			"frees them, but they expire after an hour. %s", inUnits(r.kept()), remedy)
 	}
 	if machine == core.DefaultMachine || size < used/4 {
-		return remedy + ", or drop or move another machine: raft-client cluster why"
+		return remedy + ", or drop or move another machine: tidelock cluster why"
 	}
-	return remedy + fmt.Sprintf("; or move a machine: raft-client cluster why; "+
-		"or drop this one: raft-client machine drop %s", quote.Shell(machine))
+	return remedy + fmt.Sprintf("; or move a machine: tidelock cluster why; "+
+		"or drop this one: tidelock machine drop %s", quote.Shell(machine))
 }
 
 // briefDiskRefusal is the refusal of a bound, which takes room in the log even if the call deletes.
 func briefDiskRefusal(c *Command, full *member) *core.Failure {
 	return &core.Failure{Code: core.CodeDiskFull, Message: fmt.Sprintf(
-		"machine %s cannot grow: the disk of node %d lacks room; see raft-client cluster why",
+		"machine %s cannot grow: the disk of node %d lacks room; see tidelock cluster why",
 		c.machineName(), full.id)}
 }
 
 // briefMemoryRefusal is briefDiskRefusal for the memory.
 func briefMemoryRefusal(c *Command, full *member) *core.Failure {
 	return &core.Failure{Code: core.CodeMemoryFull, Message: fmt.Sprintf(
-		"machine %s cannot grow: node %d lacks memory; see raft-client cluster why",
+		"machine %s cannot grow: node %d lacks memory; see tidelock cluster why",
 		c.machineName(), full.id)}
 }
 

@@ -97,7 +97,7 @@ func (l *layout) vacate(d *directory.Directory, g *group, from *node) error {
 		return nil
 	default:
 		return fmt.Errorf("no node can take the replica of machine %s: %s; add a node, start "+
-			"one that is down, or end a drain with raft-client cluster drain NODE --cancel", g.Name,
+			"one that is down, or end a drain with tidelock cluster drain NODE --cancel", g.Name,
 			l.obstacles(g))
 	}
 	for _, other := range slices.Clone(g.on) {

@@ -44,7 +44,7 @@ func MoveTo(
 	l.expect(d.Plan)
 	if !d.HasMajority(g.Replicas) {
 		return nil, 0, fmt.Errorf("no majority of its nodes %v answers; start them, or see "+
-			"raft-client cluster why", g.Replicas)
+			"tidelock cluster why", g.Replicas)
 	}
 	checked := ids
 	if len(ids) >= len(g.Replicas) {
@@ -78,7 +78,7 @@ func (l *layout) checkTarget(g *directory.Group, id core.NodeID, need Need) erro
 	case !n.hasAnswered:
 		return fmt.Errorf("node %d does not answer", id)
 	case n.Draining:
-		return fmt.Errorf("node %d is drained; raft-client cluster drain %[1]d --cancel ends that", id)
+		return fmt.Errorf("node %d is drained; tidelock cluster drain %[1]d --cancel ends that", id)
 	case n.replicas >= directory.MaxNodeReplicas:
 		return fmt.Errorf("node %d has %d replicas already", id, directory.MaxNodeReplicas)
 	}

@@ -95,10 +95,10 @@ func (r *Roster) vacate(v View, rule Vacancy, now core.Instant) (dead core.NodeI
 	switch {
 	case dead == 0 || rule.After <= 0:
 		return 0, fmt.Errorf("the cluster has %d members, which is the limit: remove those "+
-			"that are gone with raft-client cluster remove", core.MaxMembers)
+			"that are gone with tidelock cluster remove", core.MaxMembers)
 	case now-r.members[dead].heard < rule.After:
 		return 0, fmt.Errorf("the cluster has %d members, which is the limit: this node joins once "+
-			"node %d has been silent for %d s under this leader, or after raft-client cluster remove %[2]d",
+			"node %d has been silent for %d s under this leader, or after tidelock cluster remove %[2]d",
 			core.MaxMembers, dead, rule.After/second)
 	}
 	return dead, nil

@@ -82,7 +82,7 @@ func (x *exchange) keyValue() error {
 	err = x.answer(f.kind, data)
 	if failure, ok := errors.AsType[*core.Failure](err); ok && f.isNew && reserved.NeedsNewerKV(err) {
 		return &core.Failure{Code: failure.Code, Message: failure.Message +
-			", which was added in version 2: run raft-client script push kv"}
+			", which was added in version 2: run tidelock script push kv"}
 	}
 	return err
 }

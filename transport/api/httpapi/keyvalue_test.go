@@ -66,7 +66,7 @@ func TestShortRoutesOfVersion1SayWhatToDo(t *testing.T) {
 	url := machine(t, scripting.KV())
 	for _, c := range [][2]string{{"POST", "/set?key=a&value=1&ttl=1s"}, {"GET", "/keys"}} {
 		response, got := ask(t, c[0], url+c[1], "")
-		if response.StatusCode != 404 || !strings.Contains(got, "run raft-client script push kv") {
+		if response.StatusCode != 404 || !strings.Contains(got, "run tidelock script push kv") {
 			t.Errorf("%s: got %d %s", c[1], response.StatusCode, got)
 		}
 	}

@@ -22,7 +22,7 @@ const (
 // The replies while the machine cannot be served. They go to clients that have not logged in, so
 // they do not name it. Clients take LOADING as a reason to try again.
 const (
-	noMachineReply = "-LOADING the machine of --api.redis.machine does not exist; see raft-client " +
+	noMachineReply = "-LOADING the machine of --api.redis.machine does not exist; see tidelock " +
 		"machine create\r\n"
 	unknownMachineReply = "-LOADING the machine of --api.redis.machine is not available yet\r\n"
 	cutOffReply         = "-LOADING this server is cut off from its cluster; use another\r\n"

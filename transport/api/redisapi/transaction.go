@@ -200,7 +200,7 @@ func (c *conn) submitTransaction(t *transaction) ([]batch.Outcome, error) {
 	}
 	if !m.hasBatch {
 		return nil, errorf("EXECABORT transactions need version 6 of the language: " +
-			"run raft-client script upgrade")
+			"run tidelock script upgrade")
 	}
 	b := batch.Batch{IsTransaction: true, Items: t.checks}
 	for _, s := range t.steps {

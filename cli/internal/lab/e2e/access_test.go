@@ -193,7 +193,7 @@ func TestUsersOutliveRestartAndRestore(t *testing.T) {
 func TestUsersNeedUpgradedCluster(t *testing.T) {
 	c := released(t, filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal"), "wal")
 	c.Leader(t)
-	c.says(t, "user add root --no-password", exit.Failed, "raft-client cluster upgrade")
+	c.says(t, "user add root --no-password", exit.Failed, "tidelock cluster upgrade")
 	c.upgrade(t)
 	Eventually(t, "the user to be added", func() bool { // the leader may change
 		return strings.Contains(c.Client(t, "user", "add", "root", "--no-password").Out, "exists")

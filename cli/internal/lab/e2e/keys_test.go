@@ -69,7 +69,7 @@ func TestKeysNeedUpgradedCluster(t *testing.T) {
 	c.Leader(t)
 	for _, n := range c.Nodes() {
 		if status, text := put(n); status != http.StatusNotImplemented ||
-			!strings.Contains(text, "raft-client cluster upgrade") {
+			!strings.Contains(text, "tidelock cluster upgrade") {
 			t.Errorf("node %d before the upgrade: got %d %s", n.ID, status, text)
 		}
 	}

@@ -107,7 +107,7 @@ func TestWaitingNodeAsksOnlyTheLeaderOfTheOneHistory(t *testing.T) {
 func TestAdviceMentionsVolumesBeforeInit(t *testing.T) {
 	s := waitingNodes(3)
 	_, _, reason := chooseLeader(s, s.nodes[0].description)
-	volumes, init := strings.Index(reason, "volumes"), strings.Index(reason, "raft-node init")
+	volumes, init := strings.Index(reason, "volumes"), strings.Index(reason, "tidelock node init")
 	if volumes < 0 || init < volumes {
 		t.Errorf("got %s", reason)
 	}

@@ -54,7 +54,7 @@ func Init(ctx context.Context, c InitConfig) ([]core.DiscoveredNode, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the node at %s may have founded the cluster; raft-client cluster why "+
+		return nil, fmt.Errorf("the node at %s may have founded the cluster; tidelock cluster why "+
 			"says whether it has: %w", founder.Address, err)
 	}
 	from.members = []Peer{{founded.Node, founded.Addr}}
@@ -170,7 +170,7 @@ func checkNoData(s *survey) error {
 		}
 		if len(holders) > 0 {
 			return fmt.Errorf("%w: the node at %s has data in %s. Empty nodes join their cluster by "+
-				"themselves; if they do not, raft-client cluster why says why", ErrHasData,
+				"themselves; if they do not, tidelock cluster why says why", ErrHasData,
 				holders[0].Address, holders[0].Dir)
 		}
 	}
@@ -201,7 +201,7 @@ func checkSameView(s *survey, n *node) error {
 
 // pathChanged returns the error for a node whose data path has changed.
 func pathChanged(address string) error {
-	return fmt.Errorf("%w: the data path of the node at %s has just changed; raft-client cluster why "+
+	return fmt.Errorf("%w: the data path of the node at %s has just changed; tidelock cluster why "+
 		"says whether data has appeared there", ErrNotReady, address)
 }
 
@@ -247,7 +247,7 @@ func awaitFormed(
 		select {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("the node at %s has founded the cluster, but it has no %d voters yet. "+
-				"Do not run init again; raft-client cluster why says what it waits for: %w",
+				"Do not run init again; tidelock cluster why says what it waits for: %w",
 				founder.Address, roster.MinVoters, ctx.Err())
 		case <-time.After(waitPeriod / 2):
 		}

@@ -243,7 +243,8 @@ func describeNoCluster(s *survey, own *description) string {
 		return text + "). Start the other nodes of its cluster"
 	}
 	return text + "). If the cluster has had data, check that the volumes are mounted at " + own.Dir +
-		"; if they are lost, run tidelock restore with a backup; if it is new, run raft-node init once"
+		"; if they are lost, run tidelock restore with a backup; if it is new, run " +
+		"tidelock node init once"
 }
 
 // askForID sends join to a leader.

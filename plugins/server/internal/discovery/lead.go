@@ -227,7 +227,7 @@ func (m *member) checkJoiner(ctx context.Context, q joinRequest) error {
 	case invalid != nil:
 		return fmt.Errorf("its peer address %.300q %w", q.Addr, invalid)
 	case history == 0:
-		return errors.New("the cluster has no history yet; if that lasts, run raft-client cluster " +
+		return errors.New("the cluster has no history yet; if that lasts, run tidelock cluster " +
 			"upgrade")
 	case q.Cluster != c.Cluster || q.History != history:
 		return errors.New("the leader belongs to another cluster")

@@ -126,7 +126,7 @@ func (r *Restore) AwaitFormed(ctx context.Context) (members []core.DiscoveredNod
 		return members, nil
 	}
 	if _, isLate := errors.AsType[notYet](err); isLate {
-		err = fmt.Errorf("%w; raft-client cluster why says what it waits for, and the same command "+
+		err = fmt.Errorf("%w; tidelock cluster why says what it waits for, and the same command "+
 			"continues the restore: %w", err, context.DeadlineExceeded)
 	}
 	return members, err

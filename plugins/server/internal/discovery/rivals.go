@@ -89,7 +89,7 @@ func findRefusal(s *survey, own *description) string {
 	for _, n := range s.rivalsOf(own) {
 		if own.State == core.DiscoveryForming || n.outranks(own) {
 			return fmt.Sprintf("the node at %s was restored or recovered too, and has begun another "+
-				"cluster; keep one of them (raft-client cluster why compares them), and on the other "+
+				"cluster; keep one of them (tidelock cluster why compares them), and on the other "+
 				"hosts stop the node, move its directory away, and start it again", clip(n.Address))
 		}
 	}

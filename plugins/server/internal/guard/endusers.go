@@ -51,7 +51,7 @@ func (g *Guard) OwnerOf(token string) string {
 }
 
 const endUsersNeedUpgrade = "end users are not possible while the cluster may have nodes of " +
-	"earlier versions; run raft-client cluster upgrade"
+	"earlier versions; run tidelock cluster upgrade"
 
 // verifyToken checks the token of a call, or makes the call wait for the keys.
 func (g *Guard) verifyToken(c *call) (issuer.Identity, error) {

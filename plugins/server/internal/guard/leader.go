@@ -140,7 +140,7 @@ func DirectoryNeedsUpgrade() *core.Failure { return machinesNeedUpgrade("other m
 
 func machinesNeedUpgrade(subject string) *core.Failure {
 	return &core.Failure{Code: access.CodeNotUpgraded, Message: subject + " not possible while the " +
-		"cluster may have nodes of earlier versions; run raft-client cluster upgrade"}
+		"cluster may have nodes of earlier versions; run tidelock cluster upgrade"}
 }
 
 // levelOfChanges returns access.Change.Level for a group at a feature level.

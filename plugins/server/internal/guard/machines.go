@@ -12,7 +12,7 @@ import (
 )
 
 var errPlaced = errors.New("the cluster places the replicas of this machine; " +
-	"raft-client cluster rebalance and drain move them")
+	"tidelock cluster rebalance and drain move them")
 
 // isOther reports whether a group is not the default one.
 func isOther(group core.GroupID) bool { return group > core.DefaultGroup }

@@ -120,7 +120,7 @@ func (cr *creator) installOf(
 	hint := ""
 	if known := max(scripting.LanguageOf(g), 7); known < language {
 		language, hint = known, fmt.Sprintf("; the cluster has version %d of the language until "+
-			"raft-client cluster upgrade has run", known)
+			"tidelock cluster upgrade has run", known)
 	}
 	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 	if err != nil {

@@ -205,7 +205,7 @@ func (sc *scriptChecker) checkVoters(ctx context.Context, c core.Change) error {
 		case s.Op == core.ChangeAdd && !s.Learner && !isMember:
 			return answer.Refusal(scripting.Refused, "the script or an earlier version uses the library "+
 				"%s v%d, and only a member can be asked whether it has it; add node %d with --learner, "+
-				"start it, and then run raft-client cluster promote %[3]d",
+				"start it, and then run tidelock cluster promote %[3]d",
 				list[0].Name, list[0].Version, s.Node)
 		case s.Op == core.ChangePromote && isMember:
 			promoted = append(promoted, s.Node)

@@ -117,7 +117,7 @@ func checkMajorities(
 			case len(voters) == 0 || 2*len(kept) > len(voters):
 			case 2*len(up) > len(voters):
 				return answer.Refusal(codeUnsafe, "machine %s would stop, with %d of its %d replicas "+
-					"running: move the replica first with raft-client cluster drain %d; if that node has "+
+					"running: move the replica first with tidelock cluster drain %d; if that node has "+
 					"just stopped, try again in a few seconds", g.Name, len(kept), len(voters),
 					up[slices.IndexFunc(up, isRemoved)])
 			case !c.Force:
@@ -152,7 +152,7 @@ func checkDrained(
 		}
 		if len(names) > 0 {
 			return answer.Refusal(codeUnsafe, "node %d has replicas of %s: move them first with "+
-				"raft-client cluster drain %[1]d", id, strings.Join(names, ", "))
+				"tidelock cluster drain %[1]d", id, strings.Join(names, ", "))
 		}
 	}
 	return nil
@@ -167,8 +167,8 @@ func admitForced(d *directory.Directory, c core.Change) *core.Failure {
 	}
 	return answer.Refusal(directory.CodeInvalid,
 		"machine %s would lose its majority permanently: move "+
-			"its replica first with raft-client cluster drain %d; if that node is lost, wait until "+
-			"raft-client machine list shows it as down, and try again", g.Name, up)
+			"its replica first with tidelock cluster drain %d; if that node is lost, wait until "+
+			"tidelock machine list shows it as down, and try again", g.Name, up)
 }
 
 // memberIDs returns the members of the cluster.

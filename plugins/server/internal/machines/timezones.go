@@ -52,7 +52,7 @@ func (ts *templates) zoneUpdateFor(
 		rules, err = ts.zoneRulesOf(ctx, template)
 		if index, _ := rules["index"].(int64); index != 0 {
 			ts.log.Warn("a new machine lacks the zone rules of its template, because a node of an "+
-				"earlier version has answered; run raft-client timezones update --all",
+				"earlier version has answered; run tidelock timezones update --all",
 				"machine", g.Name, "template", g.Like, "release", rules["release"])
 		}
 	}

@@ -34,14 +34,14 @@ func (cr *creator) refuseUnrestored(a *asked) error {
 	var remedy string
 	switch {
 	case d.Awaited(a.Name) != nil:
-		remedy = fmt.Sprintf("give it up by raft-client machine drop %s --unrestored --confirm %[1]s",
+		remedy = fmt.Sprintf("give it up by tidelock machine drop %s --unrestored --confirm %[1]s",
 			a.Name)
 	case noted != 0 && d.Find(a.Name, directory.Ready) == nil:
 		remedy = fmt.Sprintf("delete its line from %s of node %d", nodedir.UnrestoredName, noted)
 	default:
 		return nil
 	}
-	text := fmt.Sprintf("machine %s is not restored yet; run raft-client machine restore --all, or %s",
+	text := fmt.Sprintf("machine %s is not restored yet; run tidelock machine restore --all, or %s",
 		a.Name, remedy)
 	if a.Verb == directory.Provision || a.Verb == directory.Deprovision { // an application repeats it
 		return blocked(text)

@@ -90,7 +90,7 @@ func (v *verifier) VerifyPeer(
 		return v.Records.Hear(peer, now)
 	case v.Addr(peer) != "" && v.Standing.mayLog():
 		v.Log.Warn("a node has connected, but does not answer at its address. If it has moved, run "+
-			"raft-client cluster address; if it runs on a copy of a data directory, stop it",
+			"tidelock cluster address; if it runs on a copy of a data directory, stop it",
 			"peer", uint64(peer), "addr", v.Addr(peer))
 	}
 	return nil

@@ -14,13 +14,13 @@ import (
 func (r *Replica) Admit(level core.FeatureLevel, kind core.RequestKind, data []byte) *core.Failure {
 	if level < core.LevelKeys && kind == core.RequestKeyed {
 		return &core.Failure{Code: session.CodeNoKeys, Message: "a command with an idempotency key is " +
-			"not possible while the cluster may have nodes of earlier versions; run raft-client cluster " +
+			"not possible while the cluster may have nodes of earlier versions; run tidelock cluster " +
 			"upgrade"}
 	}
 	if level < core.LevelKeyAge && kind == core.RequestKeyed {
 		if h, _, _ := session.Decode(data); h.Age != (session.KeyAge{}) { // the API then leaves it out
 			return &core.Failure{Code: session.CodeHeader,
-				Message: "the age of an idempotency key needs raft-client cluster upgrade"}
+				Message: "the age of an idempotency key needs tidelock cluster upgrade"}
 		}
 	}
 	if kind == core.RequestChange && r.id == core.DefaultGroup { // other groups have no addresses

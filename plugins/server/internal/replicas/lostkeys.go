@@ -25,7 +25,7 @@ func (l *lostKeys) watch(machine *scripting.Machine, log *slog.Logger) {
 	machine.OnLostKeys(func(lost scripting.LostKeys) {
 		if l.add(lost) {
 			log.Warn("a table has lost keys, as lists with holes do in version 6 of the language; "+
-				"raft-client cluster why says what to do", "place", lost.Place, "into", lost.Into,
+				"tidelock cluster why says what to do", "place", lost.Place, "into", lost.Into,
 				"collection", lost.Collection, "index", uint64(lost.Index))
 		}
 	})

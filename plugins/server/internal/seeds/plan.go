@@ -46,7 +46,7 @@ func Plan(g *directory.Group, reports []Report) (r directory.Recovery, _ core.Po
 	switch {
 	case best.Node == 0 && closed >= 0:
 		return r, best.Last, answer.Refusal(directory.CodeInvalid, "node %d has data of machine %s, "+
-			"but its replica is not open: see raft-client cluster why", reports[closed].Node, g.Name)
+			"but its replica is not open: see tidelock cluster why", reports[closed].Node, g.Name)
 	case best.Node == 0:
 		return r, best.Last, answer.Refusal(directory.CodeInvalid,
 			"no node that answers has data of machine %s: start one of %v if it is still a member, "+
@@ -55,7 +55,7 @@ func Plan(g *directory.Group, reports []Report) (r directory.Recovery, _ core.Po
 	case hasMajority(best.Members, reports):
 		return r, best.Last, answer.Refusal(directory.CodeInvalid,
 			"a majority of machine %s answers, on nodes %v: nothing has to be recovered; if it "+
-				"elects no leader, see raft-client cluster why",
+				"elects no leader, see tidelock cluster why",
 			g.Name, r.Survivors)
 	}
 	r.Source, r.Last, r.Confirm = best.Node, best.Last.Index, fmt.Sprintf("%08x", hash.Sum32())

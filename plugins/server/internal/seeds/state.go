@@ -84,7 +84,7 @@ func (to Target) adopt(m *session.Machine, level core.FeatureLevel) error {
 	}
 	if level > max(to.Level, core.LevelDirectory) {
 		return answer.Refusal(access.CodeNotUpgraded, "the backup needs feature level %d, and the "+
-			"cluster is at %d; run raft-client cluster upgrade", level, to.Level)
+			"cluster is at %d; run tidelock cluster upgrade", level, to.Level)
 	}
 	return nil
 }
