@@ -24,11 +24,12 @@ func TestJoiningNodeAcceptsTheClientAddressesOfAllNodes(t *testing.T) {
 }
 
 func TestInvalidPeers(t *testing.T) {
+	const form = "write ID=HOST:PORT, such as 2=127.0.0.1:9002"
 	for _, c := range []struct{ list, apis, text string }{
-		{"x", "", `--peers: "x" is not the id of a node`},
-		{"2,,3", "", `--peers: "" is not the id of a node`},
-		{"-2", "", `--peers: "-2" is not the id of a node`},
-		{"0", "", `--peers: "0" is not the id of a node`},
+		{"x", "", `--peers: "x" is not the id of a node; ` + form},
+		{"2,,3", "", `--peers: "" is not the id of a node; ` + form},
+		{"-2", "", `--peers: "-2" is not the id of a node; ` + form},
+		{"0", "", `--peers: "0" is not the id of a node; ` + form},
 		{"2,2=h:1", "", `--peers: node 2 is listed twice`},
 		{"2=host", "", `--peers: "host" is not host:port`},
 		{"2=", "", `--peers: "" is not host:port`},

@@ -149,12 +149,13 @@ func TestTraceIsSeenUnlessALevelIsChosen(t *testing.T) {
 }
 
 func TestLinesThatCannotBe(t *testing.T) {
+	const noID = "is not the id of a node; write ID=HOST:PORT, such as 2=127.0.0.1:9002"
 	for line, want := range map[string]string{
 		"--id x":                `--id must be a non-negative integer, got "x"`,
 		"--id -1":               `--id must be a non-negative integer, got "-1"`,
 		"--id 1 2":              `raft-node: unexpected argument "2"; quote lists that have spaces`,
-		"--id 1 --peers a":      `--peers: "a" is not the id of a node`,
-		"--id 1 --join a":       `--join: "a" is not the id of a node`,
+		"--id 1 --peers a":      `--peers: "a" ` + noID,
+		"--id 1 --join a":       `--join: "a" ` + noID,
 		"--id 1 --log-level x":  `--log-level is "x", want debug, info, warn or error`,
 		"--id 1 --log-format x": `--log-format is "x", want text or json`,
 		"--id 1 --tick -1s":     `--tick must not be negative, got -1s`,

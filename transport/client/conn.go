@@ -33,7 +33,7 @@ const (
 )
 
 var (
-	errExpired      = error(expiredError{})
+	errExpired      = fmt.Errorf("%w", expiredError{})
 	errServerClosed = errors.New("server is shutting down")
 	errVersion      = fmt.Errorf("%w: %v", ErrRefused, wire.RefusedVersion)
 )

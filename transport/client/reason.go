@@ -140,7 +140,7 @@ func interrupted(err, end error) error {
 	return err
 }
 
-// expiredError is the type of errExpired.
+// expiredError is what errExpired wraps.
 type expiredError struct{}
 
 func (expiredError) Error() string { return "no answer in time" }

@@ -85,7 +85,8 @@ func (t *tally) add(cause error) {
 	switch {
 	case cause == context.DeadlineExceeded: // of the request, not of an endpoint
 	case isNotLeader && refused.Leader == 0:
-		if t.leaderless++; cause != refused { // the node has said why
+		t.leaderless++
+		if cause != refused { // the node has said why
 			t.others = appendNew(t.others, cause.Error())
 		}
 	case isLookup:
