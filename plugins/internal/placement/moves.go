@@ -43,7 +43,7 @@ func Drain(d *directory.Directory, f Facts, id core.NodeID) ([]directory.Move, e
 	l := newLayout(d, f)
 	from := l.node(id)
 	if from == nil {
-		return nil, fmt.Errorf("the directory has no node %d", id)
+		return nil, fmt.Errorf("the cluster has no record of node %d", id)
 	}
 	l.findSuccessors(d, from)
 	from.Draining = true
@@ -66,8 +66,9 @@ func Drain(d *directory.Directory, f Facts, id core.NodeID) ([]directory.Move, e
 	}
 	moves := l.moves()
 	if unmovable > 0 && len(moves) == 0 {
-		return nil, fmt.Errorf("node %d has replicas of %d machines that are being created, or wait for "+
-			"the replacement of a removed node", id, unmovable)
+		return nil, fmt.Errorf("node %d has replicas of %d machines that cannot move yet: they are "+
+			"being created, or are waiting to replace a replica on a removed node; try again later", id,
+			unmovable)
 	}
 	return moves, nil
 }

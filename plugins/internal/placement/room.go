@@ -116,7 +116,7 @@ func (n *node) checkRoom(need Need) error {
 	if n == nil || n.fits(need) {
 		return nil
 	}
-	return fmt.Errorf("it needs at least %s", explain([]*node{n}, need))
+	return fmt.Errorf("the replica needs at least %s", explain([]*node{n}, need))
 }
 
 // fits reports whether a node may have the space and the memory for a replica.

@@ -155,9 +155,11 @@ func (r *Roster) checkVacant(v View, p *raft.Peer, now core.Instant) error {
 	found, isFound := v.Found[p.ID]
 	switch m := r.members[p.ID]; {
 	case isFound:
-		return fmt.Errorf("this node would be node %d, which runs at %s", p.ID, found.Addr)
+		return fmt.Errorf("this node has the id or address of node %d, which runs at %s; it cannot "+
+			"join while that node runs", p.ID, found.Addr)
 	case !m.isSilent:
-		return fmt.Errorf("this node would be node %d, which still answers the leader", p.ID)
+		return fmt.Errorf("this node has the id or address of node %d, which still answers the "+
+			"leader; it cannot join while that node runs", p.ID)
 	case !m.isNew && now-m.heard < VacantAfter:
 		return fmt.Errorf("this node becomes node %d once that has been silent for %d s", p.ID,
 			VacantAfter/second)
