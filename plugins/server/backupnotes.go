@@ -23,7 +23,8 @@ func (p *parts) recallBackups() {
 	if err == nil {
 		p.scheduler.Recall(notes)
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		p.config.Log.Warn("a loss of the backups before this start is not noticed", "err", err)
+		p.config.Log.Warn("the record of earlier backups cannot be read, so the node cannot warn if "+
+			"any of them is missing; new backups are not affected", "err", err)
 	}
 }
 

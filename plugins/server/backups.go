@@ -244,7 +244,8 @@ func (n *Node) catchUp(ctx context.Context, id core.GroupID, w io.Writer) (io.Wr
 			return nil, core.ErrClosed
 		case at != 0 && at <= before.CommitIndex:
 			return nil, fmt.Errorf("this node holds committed entries that the leader lacks: up to %d, "+
-				"and the leader's newest is %d", before.CommitIndex, at)
+				"and the leader's newest is %d; keep its data, and run raft-client cluster why",
+				before.CommitIndex, at)
 		case at != 0 && g.AppliedIndex >= at:
 			return &recentBackup{w, at}, nil
 		}
@@ -272,7 +273,8 @@ func (b *recentBackup) Write(p []byte) (int, error) {
 			return 0, err
 		}
 		if at := head.Meta().Snapshot.Index; at < b.atLeast {
-			return 0, fmt.Errorf("the state went back to entry %d, want at least %d", at, b.atLeast)
+			return 0, fmt.Errorf("the backup would be out of date: the state went back to entry %d, "+
+				"want at least %d; try again", at, b.atLeast)
 		}
 		b.atLeast = 0
 	}

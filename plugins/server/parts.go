@@ -192,7 +192,8 @@ func newCluster(c Config) *cluster.State {
 func (p *parts) removed() {
 	p.cluster.SetRemoved()
 	if err := p.records.RecordRemoval(); err != nil {
-		p.config.Log.Warn("recording the removal of this node", "error", err)
+		p.config.Log.Warn("the node cannot save that it was removed from the cluster; it retries",
+			"error", err)
 	}
 }
 

@@ -85,7 +85,8 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Host, 
 	w.watchStart()
 	defer w.loading.stop()
 	if err := records.RemoveLeftovers(fsys, c.Dir); err != nil {
-		c.Log.Warn("removing leftovers of a crash", "err", err)
+		c.Log.Warn("temporary files left by a crash cannot be deleted; the node starts anyway, and "+
+			"tries again at its next start", "err", err)
 	}
 	disk, err := c.openDisk(fsys)
 	if err != nil {
@@ -98,8 +99,9 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Host, 
 			c.Log.Warn("a bit of a file had flipped, and was corrected: check the disk", "file", path)
 		},
 		Skipped: func(damage error) {
-			c.Log.Warn("what the node has learnt of its peers on a full disk is lost, so it may not "+
-				"detect an older copy of their directories", "err", damage)
+			c.Log.Warn("the notes on its peers that this node saved while its disk was full are "+
+				"damaged, so it may not detect a peer that runs on an older copy of its data directory",
+				"err", damage)
 		},
 	})
 	if err != nil {

@@ -87,7 +87,7 @@ func refuseBound(kind core.RequestKind, data []byte) *core.Failure {
 	if b == nil {
 		return nil
 	}
-	return &core.Failure{Code: "invalid", Message: "only the leader may set the bound of an entry"}
+	return &core.Failure{Code: "invalid", Message: "the command begins with reserved bytes"}
 }
 
 // addSpace adds the figures of the file system to the status of the disk.

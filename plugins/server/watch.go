@@ -42,7 +42,8 @@ func (p *parts) watch(ctx context.Context) {
 		p.surveyFiles()
 		if err != nil && err.Error() != last {
 			last = err.Error()
-			p.config.Log.Warn("checking the data directory", "error", err)
+			p.config.Log.Warn("the periodic check and cleanup of the data directory has failed; the "+
+				"node retries", "error", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -134,7 +134,8 @@ func (e *Enabler) update(ctx context.Context, members []core.MemberStatus) bool 
 	p, before := e.ask(ctx, members), e.config.Applied()
 	switch {
 	case before == nil && !p.hasMajority():
-		e.config.Log.Warn("calls wait, because no majority of the voters has reported its commands")
+		e.config.Log.Warn("calls wait until a majority of the voters have said which commands they " +
+			"support; the node keeps asking. Start the voters that are down")
 		return false
 	case before == nil && p.hasUnlisted(): // that member would stop at the next call
 		return true
@@ -184,7 +185,8 @@ func (e *Enabler) propose(ctx context.Context, c core.CommandList) bool {
 		Data: append(stamp.Append(nil), directory.Encode(c)...),
 	}, api.Retry{})
 	if _, isRefused := errors.AsType[*core.Failure](err); isRefused {
-		e.config.Log.Warn("the list of commands was refused", "err", err)
+		e.config.Log.Warn("the cluster refused to update the list of enabled commands; the node "+
+			"retries", "err", err)
 	} else if err == nil {
 		e.config.Log.Info("commands are enabled", "enabled", c.Enabled, "waiting", c.Waiting)
 	}

@@ -244,7 +244,8 @@ func (a *Agent) LateDirectory() (path string, ok bool) {
 }
 
 // errPathChanged is returned by claim if the data path has changed.
-var errPathChanged = errors.New("the data path has just changed")
+var errPathChanged = errors.New("the contents of the data path have just changed; the node reads " +
+	"them again")
 
 // claim writes the directory that prepare returns, and makes it the node's own, unless the data
 // path changes before or meanwhile. The caller holds mu. Errors: errPathChanged, and those of

@@ -136,7 +136,8 @@ func (c *client) post(ctx context.Context, address, path string, body, answer an
 	case err != nil:
 		return err
 	case len(data) > maxBodyBytes:
-		return fmt.Errorf("the answer is longer than %d bytes", maxBodyBytes)
+		return fmt.Errorf("the answer is longer than %d bytes; is this the discovery port of a node?",
+			maxBodyBytes)
 	case response.StatusCode == http.StatusConflict:
 		return refusal(clip(string(data)))
 	case c.TLS == nil && bytes.Contains(data, []byte("HTTPS server")):

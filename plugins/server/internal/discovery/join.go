@@ -67,7 +67,8 @@ func (a *Agent) retireIfRemoved(s *survey) error {
 		return err
 	}
 	a.config.Log.Warn("this node was removed from its cluster while it was stopped; its directory "+
-		"is kept", "former", uint64(d.Node), "data", d.path)
+		"is kept, but no longer used, and the node tries to join as a new one",
+		"former", uint64(d.Node), "data", d.path)
 	a.holdings.former = append(a.holdings.former, *d)
 	a.hold(nil)
 	if a.lock == nil {

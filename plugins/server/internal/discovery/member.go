@@ -269,7 +269,8 @@ func hasFormedLeader(found map[core.NodeID]*node) bool {
 // endForming lets the node serve clients, once that is durable.
 func (m *member) endForming() {
 	if err := m.RecordFormed(); err != nil {
-		m.Log.Warn("recording that the cluster has formed", "error", err)
+		m.Log.Warn("the node cannot save that the cluster has formed; it retries, and serves no "+
+			"clients until then", "error", err)
 		return
 	}
 	m.agent.isForming.Store(false)

@@ -63,7 +63,8 @@ func openPort(a *Agent) (*port, error) {
 	go func() { // ended by close
 		defer close(p.done)
 		if err := p.server.Serve(listener); ctx.Err() == nil {
-			a.config.Log.Error("the port for discovery has closed", "err", err)
+			a.config.Log.Error("the port for discovery has closed; restart the node to open it again",
+				"err", err)
 		}
 	}()
 	return p, nil

@@ -89,7 +89,7 @@ func intentOfDirectory(data []byte) (intent, error) {
 		return intent{action: access.Provisioning(r.Name, r.Like)}, nil
 	case !ok:
 		return intent{action: access.Operation(access.Describe)},
-			fmt.Errorf("the verb %s has no rule", r.Verb)
+			fmt.Errorf("internal error: the operation %s has no access rule", r.Verb)
 	}
 	in := intent{action: access.Operation(name), note: noteOfDirectory(&r)}
 	in.isListing = r.Verb == directory.List || r.Verb == directory.Survey ||

@@ -150,7 +150,8 @@ func checkKind(header *jose.Header, c *tokenClaims) error {
 	critical, _ := header.ExtraHeaders["crit"].([]any)
 	switch kind = strings.TrimPrefix(strings.ToLower(kind), "application/"); {
 	case slices.Contains(otherTypes, kind) || events[logoutEvent] != nil:
-		return refuse("the token is of a kind that proves no login")
+		return refuse("the token is a logout, event or introspection token, which proves no login; " +
+			"send an access token or an ID token")
 	case header.ExtraHeaders["b64"] == false, // RFC 7797, section 7
 		slices.ContainsFunc(critical, func(name any) bool { return name != "b64" }):
 		return refuse("the header of the token has an extension that is not supported")

@@ -88,7 +88,8 @@ type nodeFacts struct {
 func (in *inventory) answer(data []byte) ([]byte, error) {
 	var s scope
 	if len(data) > 0 && json.Unmarshal(data, &s) != nil {
-		return nil, answer.Refusal(directory.CodeInvalid, "the scope of the facts is not valid")
+		return nil, answer.Refusal(directory.CodeInvalid, "internal error: a request for this node's "+
+			"free capacity is malformed")
 	}
 	return directory.Encode(in.ownFacts(s)), nil
 }

@@ -186,7 +186,8 @@ func (rc *recoverer) takeOver(ctx context.Context, h handedOver) ([]byte, error)
 		return nil, err
 	}
 	if plan.Source != rc.id {
-		return nil, answer.Refusal(directory.CodeOutdated, "node %d has the newest log now", plan.Source)
+		return nil, answer.Refusal(directory.CodeOutdated, "the recovery plan is out of date: node %d "+
+			"has the newest log now; run the command again", plan.Source)
 	}
 	done, err := rc.recoverHere(ctx, a, plan)
 	if err != nil {

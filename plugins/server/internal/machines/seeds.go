@@ -52,7 +52,8 @@ func (cr *creator) restoreMachine(ctx context.Context, a *asked) (any, error) {
 		})
 		if f, ok := errors.AsType[*core.Failure](err); err == nil || ok && f.Code != access.CodeOutdated {
 			if err := cr.seeds.EndUpload(a.user, a.Stream); err != nil {
-				cr.log.Warn("removing an uploaded backup", "err", err)
+				cr.log.Warn("an uploaded backup is no longer needed, but cannot be deleted; it only takes "+
+					"disk space", "err", err)
 			}
 		}
 		return g, err

@@ -236,8 +236,9 @@ func (ts *templates) bringUpToDate(
 	case f.Code == scripting.Outdated: // another request has replaced the script
 		return nil
 	default:
-		return answer.Refusal(scripting.Refused, "machine %s was created, but the script of %s has "+
-			"changed meanwhile, and the machine refuses the new one: %s", g.Name, g.Like, f.Message)
+		return answer.Refusal(scripting.Refused, "machine %s was created with the earlier script of "+
+			"its template %s, which has changed meanwhile. The machine refuses the new script: %s",
+			g.Name, g.Like, f.Message)
 	}
 }
 

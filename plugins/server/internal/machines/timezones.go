@@ -36,8 +36,8 @@ func (ts *templates) copyZoneRules(ctx context.Context, g *directory.Group) erro
 	case f.Code == scripting.Version:
 		return nil
 	default:
-		return answer.Refusal(scripting.Refused, "machine %s was created, but refuses the zone rules "+
-			"of %s: %s", g.Name, g.Like, f.Message)
+		return answer.Refusal(scripting.Refused, "machine %s was created, but refuses the time zone "+
+			"rules of its template %s: %s", g.Name, g.Like, f.Message)
 	}
 }
 

@@ -62,7 +62,8 @@ func (cr *creator) giveUp(ctx context.Context, a *asked) (any, error) {
 	if err := cr.refuseUnrestored(a); err != nil {
 		return nil, err
 	}
-	return nil, answer.Refusal(directory.CodeNotFound, "there is no unrestored machine %s", a.Name)
+	return nil, answer.Refusal(directory.CodeNotFound, "there is no unrestored machine %s: no "+
+		"machine of that name waits to be restored", a.Name)
 }
 
 // unmark commits directory.Directory.Unmark, if the machine has a mark.

@@ -119,12 +119,12 @@ func (v *verifier) locate(peer core.NodeID, is core.PeerIdentity, ask askFunc) (
 	case !there.SameHistory(own) || !there.SameHistory(is) || runsOther(there, own):
 		return false, nil
 	case there.Disk != is.Disk && is.Disk == own.HeardDisk:
-		return false, fmt.Errorf("the unknown disk %v answers at the address of node %d, whose disk %v "+
-			"has connected", there.Disk, peer, is.Disk)
+		return false, fmt.Errorf("a process with an unknown data directory (id %v) answers at the "+
+			"address of node %d, which runs elsewhere with its own (id %v)", there.Disk, peer, is.Disk)
 	}
-	return false, fmt.Errorf("%w: disk %v, incarnation %d answers at the address of node %d, but "+
-		"disk %v, incarnation %d has connected",
-		core.ErrRunsTwice, there.Disk, there.Run, peer, is.Disk, is.Run)
+	return false, fmt.Errorf("%w: one process (directory id %v, run %d) answers at the address of "+
+		"node %d, and another (directory id %v, run %d) has connected", core.ErrRunsTwice, there.Disk,
+		there.Run, peer, is.Disk, is.Run)
 }
 
 // runsOther reports whether a peer is known to run another machine than this node.
@@ -153,9 +153,8 @@ func (v *verifier) setBack(peer core.NodeID, is core.PeerIdentity, isAtAddress b
 			Node: peer, Disk: is.Disk, Witness: v.Records.Identity().Node,
 		})
 	}
-	return errors.Join(fmt.Errorf("%w: the newest incarnation that node %d knows of itself is %d, "+
-		"but incarnation %d has connected here", core.ErrSetBack, peer, is.Before, known.Newest()),
-		failed)
+	return errors.Join(fmt.Errorf("%w: the data directory of node %d ends with its run %d, but this "+
+		"node has already seen its run %d", core.ErrSetBack, peer, is.Before, known.Newest()), failed)
 }
 
 // isOlder reports whether the directory of a peer is older than this node knows it.
@@ -211,8 +210,9 @@ func (v *verifier) stranger(peer core.NodeID, own, is core.PeerIdentity, ask ask
 	if !wasMember || (is.After == own.History || ask != nil) && v.Standing.hasWaited() {
 		v.End(&JoinError{"Join", text})
 	} else if v.Standing.mayLog() {
-		v.Log.Error("a node of another history has the address of a peer. Either that address is "+
-			"outdated, or "+text, "peer", uint64(peer), "addr", v.Addr(peer))
+		v.Log.Error("a node of another cluster, or from before or after a recovery or restore, has "+
+			"the address of a peer. Either that address is outdated, or "+text, "peer", uint64(peer),
+			"addr", v.Addr(peer))
 	}
 }
 

@@ -99,7 +99,8 @@ func (w *Witness) accuse(c core.OlderCopy) bool {
 	if records.IsFatal(err) {
 		w.config.End(err)
 	} else if err != nil {
-		w.config.Log.Warn("recording an older copy", "error", err)
+		w.config.Log.Warn("the node cannot save that a peer runs on an older copy of its data "+
+			"directory, and may forget that at a restart", "error", err)
 	}
 	return isNew
 }

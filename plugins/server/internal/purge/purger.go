@@ -73,7 +73,8 @@ func (p *Purger) compact(g core.GroupID, through core.Index) (obstacle string, _
 	}
 	s := p.Status(g)
 	if s.Quarantined != nil {
-		return "", errors.New("the replica is quarantined, and takes no snapshot")
+		return "", errors.New("the replica is quarantined, because its state has diverged; run " +
+			"raft-client cluster why")
 	}
 	if s.AppliedIndex < through {
 		return fmt.Sprintf("the replica has applied entry %d, want %d", s.AppliedIndex, through), nil

@@ -46,7 +46,8 @@ func OpenDigests(r *Records, store core.Store, log *slog.Logger) *Digests {
 	}
 	isLost := err != nil && r.hadDigests
 	if state, _ := store.State(core.DefaultGroup); isLost && state.Last.Index > 0 {
-		log.Warn("this replay is not compared with the run before it", "err", err)
+		log.Warn("the saved checksums cannot be read, so the node starts without checking that its "+
+			"log gives the same state as before", "err", err)
 	}
 	d.signal()
 	return d
@@ -151,7 +152,8 @@ func (d *Digests) write() error {
 		return err
 	}
 	if !d.failing {
-		d.log.Warn("the digests for the next start cannot be saved yet", "err", err)
+		d.log.Warn("the checksums with which the next start checks the state cannot be saved; no data "+
+			"is lost, and the node retries", "err", err)
 	}
 	d.failing = true
 	d.signal()

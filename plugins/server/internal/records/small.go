@@ -124,7 +124,7 @@ func (s SmallFiles) Rewrite(name string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !s.isInPlace() {
-		return fmt.Errorf("%s is no longer the directory of this node", r.dir)
+		return fmt.Errorf("the data directory %s was removed or replaced while the node ran", r.dir)
 	}
 	path := filepath.Join(r.dir, name)
 	err := r.withRoom(func() error { return vfs.WriteFile(r.fs, path, r.copies.content(name)) })

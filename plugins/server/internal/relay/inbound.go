@@ -141,7 +141,7 @@ func (r *Relay) serve(s *inbound, frame []byte) error {
 		return nil
 	}
 	if len(s.lanes[laneOrdered]) > 2*maxCalls {
-		return errors.New("the node does not read its replies")
+		return errors.New("the peer does not read the replies to the requests that it forwards")
 	}
 	if o != opRequest && r.working >= maxWorking || !r.serving.add(q.Group, len(frame)) {
 		s.put(laneOrdered, encodeReply(q.Token, &core.Reply{Err: core.ErrBusy}))
@@ -246,6 +246,6 @@ func (r *Relay) refusal(n int, isReading bool) error {
 	case isReading:
 		return core.ErrBusy
 	}
-	return fmt.Errorf("%w: node %d has no free capacity for the "+
-		"result", core.ErrUnknownOutcome, r.config.Node)
+	return fmt.Errorf("%w: node %d has dropped the result, because too many replies wait to be sent",
+		core.ErrUnknownOutcome, r.config.Node)
 }

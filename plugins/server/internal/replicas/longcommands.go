@@ -137,7 +137,7 @@ func (l *longCommands) sample(c core.LongCommand, now time.Time, log *slog.Logge
 	case c.Running && !was.Running:
 		warn("a long command is blocking all others", c)
 	case was.Running && !c.Running:
-		warn("a long command has ended", was)
+		warn("a long command has ended, and no longer blocks the others", was)
 	}
 }
 

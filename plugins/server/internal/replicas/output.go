@@ -139,7 +139,8 @@ func logOutput(log *slog.Logger, line outputLine, g core.GroupStatus) {
 	case t != nil && t.ID == "":
 		log.Warn("more timers have failed than are logged in this second", "limit", maxOutput)
 	case t != nil && t.Fate == scripting.TimerSkipped:
-		log.Warn("times of a schedule are skipped", "function", t.Command, "times", t.Failure.Message)
+		log.Warn("a schedule has missed some runs, which will not be made up", "function", t.Command,
+			"times", t.Failure.Message)
 	case t != nil:
 		level := slog.LevelWarn
 		if t.Fate == scripting.TimerEnded {

@@ -222,7 +222,7 @@ func (s *Set) AnswerReport(ctx context.Context, data []byte) ([]byte, error) {
 	}
 	r := s.Get(q.Group)
 	if r == nil || r.stats == nil {
-		return nil, answer.Refusal("no_replica", "its replica is not open")
+		return nil, answer.Refusal("no_replica", "the node's replica of the machine is not running")
 	}
 	// The result does not matter: the part of a replica that is behind says so.
 	_, _ = new(api.Sender).Do(ctx, s.node, core.Request{
@@ -242,5 +242,6 @@ func (r *Replica) partOf(q question) ([]byte, core.Index, error) {
 		text, err := json.Marshal(r.calls.Attempts(strings.Fields(q.Argument)))
 		return text, 0, err
 	}
-	return nil, 0, answer.Refusal(scripting.UnknownQuery, "it has no report %.32q", q.Query)
+	return nil, 0, answer.Refusal(scripting.UnknownQuery, "the node does not know the report %.32q; "+
+		"its version may be too old", q.Query)
 }

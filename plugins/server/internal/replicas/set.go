@@ -107,8 +107,8 @@ func (s *Set) Load() (err error) {
 		s.Add(record, false)
 	}
 	for _, g := range s.strays {
-		s.config.Log.Warn("the store has a group that "+nodedir.ReplicasName+" lacks; it stays closed",
-			"group", uint64(g))
+		s.config.Log.Warn("the log has data of a machine that "+nodedir.ReplicasName+" does not list; "+
+			"the data is kept, but not used", "group", uint64(g))
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func (s *Set) MakeMachine(g core.GroupID) (m core.StateMachine, err error) {
 	if g == core.DefaultGroup {
 		m, err = s.config.OpenDefault()
 	} else if r = s.others.get(g); r == nil {
-		err = fmt.Errorf("the node has no record of group %d", g)
+		err = fmt.Errorf("internal error: the node has no record of group %d", g)
 	} else {
 		m, err = EmptyMachine(g)
 	}

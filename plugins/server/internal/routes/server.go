@@ -150,7 +150,8 @@ func (s *Server) Start(l net.Listener) {
 	s.http.Protocols.SetHTTP1(true)
 	s.running.Go(func() { // ends with Close
 		if err := s.http.Serve(share); !errors.Is(err, http.ErrServerClosed) {
-			s.node.Log.Error("the port for routes has stopped", "part", "routes", "err", err)
+			s.node.Log.Error("the port for routes has stopped; restart the node to open it again",
+				"part", "routes", "err", err)
 		}
 	})
 	s.port.Start()

@@ -99,7 +99,8 @@ func (s *Scrubber) checkLog() ([]core.Damage, error) {
 	}
 	if i := slices.IndexFunc(list, s.isOfClosedReplica); i >= 0 &&
 		!slices.ContainsFunc(list, s.isInOpenLog) {
-		return nil, fmt.Errorf("other damage may hide behind that of a closed replica: %v", list[i].Err)
+		return nil, fmt.Errorf("the log cannot be checked in full until a damaged replica, which is "+
+			"not running, is replaced or dropped: %v", list[i].Err)
 	}
 	return list, list[0].Err
 }

@@ -20,8 +20,9 @@ const (
 var (
 	errPending = errors.New("the repair waits for a new snapshot, which needs a leader of the " +
 		"machine and free disk space")
-	errClosedReplica = errors.New("the repair waits until a closed replica is replaced or dropped")
-	errPermanent     = errors.New("the store cannot repair this damage")
+	errClosedReplica = errors.New("the repair waits until a damaged replica, which is not running, " +
+		"is replaced or its machine is dropped")
+	errPermanent = errors.New("the store cannot repair this damage")
 )
 
 // damage is damage that is not repaired yet. Scrubber.mu guards err and obstacle.
@@ -88,7 +89,8 @@ func (s *Scrubber) attempt(d *damage) {
 		d.due = time.Now().Add(max(minPause, pauseFactor*time.Since(start)))
 	}
 	if err != errPending && (d.obstacle == nil || d.obstacle.Error() != err.Error()) {
-		s.config.Log.Error("a damaged file is not repaired", "err", d.err, "cause", err)
+		s.config.Log.Error("a damaged file cannot be repaired; keep the node running so that it "+
+			"retries, and run raft-client cluster why", "err", d.err, "cause", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -108,7 +108,7 @@ func readBackup(m *session.Machine, file io.Reader) (backup.Meta, error) {
 		return meta, fmt.Errorf("the checksums are correct, but the state of %q is not that of a Lua "+
 			"script that this node can run: %w", meta.Machine, unreadable)
 	case meta.Snapshot.Index == 0 || meta.Snapshot.Term == 0:
-		return meta, errors.New("the backup was made before the first entry")
+		return meta, errors.New("the backup is empty: it was made before anything was written")
 	}
 	return meta, nil
 }
@@ -129,8 +129,8 @@ func (k *Keeper) FromLog(
 			err = k.replay(ctx, m, old, &at, state.Last.Index)
 		}
 		if err == nil && at.Position != last {
-			err = answer.Refusal(directory.CodeOutdated, "the log now ends at %v, previously at %v",
-				at.Position, last)
+			err = answer.Refusal(directory.CodeOutdated, "the recovery plan is out of date: the log now "+
+				"ends at %v, previously at %v; run the command again", at.Position, last)
 		}
 		return at, err
 	})
@@ -148,7 +148,8 @@ func (k *Keeper) restore(
 	}
 	defer body.Close()
 	if body.Size() != from.Size || body.Checksum() != from.Checksum {
-		return fmt.Errorf("snapshot %v is not the one that the log has recorded", from.Position)
+		return fmt.Errorf("snapshot %v is damaged or was replaced: its size or checksum differs from "+
+			"the log's record", from.Position)
 	}
 	state := interruptible{k.checker(ctx), io.NewSectionReader(body, 0, body.Size())}
 	if err := m.Restore(state); err != nil {
@@ -204,7 +205,7 @@ func (k *Keeper) make(
 	defer m.Close()
 	at, err := fill(m)
 	if r := session.ContractOf(inner).Readier; err == nil && r != nil && !r.Ready() {
-		err = errors.New("the state has no script")
+		err = errors.New("the data to restore or recover has no script, and a named machine needs one")
 	}
 	if err == nil {
 		err = k.write(to, m, core.SnapshotMeta{Position: at.Position, Time: at.Time})

@@ -113,7 +113,8 @@ func (k *Keeper) makeRoom(stream uint64, u *upload, n int64) error {
 // append adds a piece to an upload. The caller holds uploadMu.
 func (k *Keeper) append(stream uint64, u *upload, data []byte) error {
 	if u.size+int64(len(data)) > maxUploadBytes {
-		return fmt.Errorf("it has more than %d bytes", int64(maxUploadBytes))
+		return fmt.Errorf("the backup is larger than the limit of %d bytes for an upload",
+			int64(maxUploadBytes))
 	}
 	if err := k.makeRoom(stream, u, int64(len(data))); err != nil {
 		return err

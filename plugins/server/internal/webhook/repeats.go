@@ -135,9 +135,11 @@ func (w *Webhook) warnOfOtherID(d Delivery, h http.Header) {
 	}
 	switch now := w.clock.Now(); {
 	case !isKnown && r.doubtful.add(now, doubtTime):
-		warn("a delivery was dropped for its equal body, and may have had another id", r.doubtful.count)
+		warn("a delivery was dropped as a duplicate because an earlier one had the same body, so an "+
+			"event may be lost", r.doubtful.count)
 	case isKnown && first != maphash.String(r.seed, id) && r.lost.add(now, lossTime):
-		warn("a delivery with another id was dropped for its equal body", r.lost.count)
+		warn("a delivery with another id was dropped as a duplicate because an earlier one had the "+
+			"same body, so an event is probably lost", r.lost.count)
 	}
 }
 

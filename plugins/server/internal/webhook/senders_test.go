@@ -71,7 +71,7 @@ func TestEqualBodyWithAnotherIDIsLogged(t *testing.T) {
 		return http.Header{"X-Shopify-Event-Id": {event}, "X-Shopify-Webhook-Id": {attempt}}
 	}
 	repeat("", http.Header{"X-Request-Id": {"of a proxy"}})
-	repeat("may have had another id", shopify("a", "1"))
+	repeat("an event may be lost", shopify("a", "1"))
 	w.RecordApplied(d, shopify("a", "1"), nil)
 	repeat("", shopify("a", "2"))
 	repeat("id_header=x-shopify-event-id id=b count=1", shopify("b", "3"))
