@@ -137,7 +137,8 @@ func (s *shell) workload() (generator, error) {
 		}
 		_, isCommand := s.machine.Load().Find(call.Command, false)
 		if ok, isQuery := call.IsRequest(); ok && s.IsLive {
-			return r, exit.Usagef("a live cluster takes requests only at its port for routes")
+			return r, exit.Usagef("this prompt cannot send HTTP requests to a live cluster; send them " +
+				"to its --routes.listen address")
 		} else if ok {
 			r.cluster, isCommand = s.cluster, !isQuery
 		}

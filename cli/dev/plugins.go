@@ -51,7 +51,7 @@ func (o *Options) choosePlugins(c *cli.Context) error {
 			strings.Join(prefixes, ", "))
 	}
 	if o.Script != "" && o.Machine.Name != defaults.Machine {
-		return exit.Usagef("machine %s runs no script, got %s", o.Machine.Name, o.Script)
+		return exit.Usagef("--machine %s runs no Lua script; leave out %s", o.Machine.Name, o.Script)
 	}
 	return nil
 }

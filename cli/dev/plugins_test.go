@@ -37,7 +37,7 @@ func TestRunsOtherPlugins(t *testing.T) {
 sum> time +1h
 it is …
 sum> slow-disk 1 1ms
-error: store bbolt does not use Env.FS, so its syncs cannot be delayed
+error: a slow disk cannot be simulated with store bbolt, which bypasses Env.FS
 sum> restart 3
 node 3 is up
 sum> add 3
@@ -63,7 +63,7 @@ func TestPluginsThatCannotBe(t *testing.T) {
 		"--option store.wal.segment=1":          "segment is 1",
 		"--option store.pebble.cache=8MiB":      "does not belong to a running plugin",
 		"--option segment":                      "must be OPTION=VALUE",
-		"--machine sum shop.lua":                "machine sum runs no script",
+		"--machine sum shop.lua":                "machine sum runs no Lua script",
 		"--endpoints 127.0.0.1:1 --store bbolt": "--store is for the three nodes",
 	} {
 		var out strings.Builder

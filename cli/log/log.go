@@ -179,7 +179,8 @@ func action(env connect.Env, least, most int, run command) cli.ActionFunc {
 		case c.IsSet("since") && (o.From > 0 || o.Last > 0):
 			return exit.Usagef("--since, --from and --last all set the first entry; use only one of them")
 		case local && o.Dir == "":
-			return exit.Usagef("%s: the source is empty", c.Command.Name)
+			return exit.Usagef("%s: the argument is empty; name a data directory or a URL",
+				c.Command.Name)
 		case o.source.IsURL() && program.Said(c, "target"):
 			return exit.Usagef("--target is for running nodes, not for the archived log")
 		case local && program.Said(c, "target"):

@@ -192,7 +192,7 @@ func replicasOf(ctx context.Context, o connect.Options) ([]purgedReplica, error)
 		}
 	}
 	if len(list) == 0 {
-		return list, errors.New("no node knows the members")
+		return list, errors.New("no reachable node knows the members; see raft-client cluster why")
 	}
 	return list, nil
 }
@@ -218,7 +218,7 @@ func (p purger) ask(
 		return errors.New("its version cannot purge; upgrade it")
 	}
 	if err == nil && reply.Node != r.Node {
-		return fmt.Errorf("node %d has answered in its place", reply.Node)
+		return fmt.Errorf("its address now leads to node %d", reply.Node)
 	}
 	if err != nil || len(reply.Value) == 0 {
 		return err

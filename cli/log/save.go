@@ -22,8 +22,8 @@ func checkSave(o Options) error {
 		return nil
 	}
 	if o.OnMachine == "" && !o.salvage {
-		return exit.Usagef("--save needs --on-machine with a named machine; tidelock recover continues " +
-			"the default one from its log")
+		return exit.Usagef("--save needs --on-machine with a named machine; for machine default, use " +
+			"tidelock recover")
 	}
 	_, err := os.Lstat(o.save)
 	switch {

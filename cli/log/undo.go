@@ -87,7 +87,7 @@ type once struct {
 // Set implements flag.Value.
 func (o *once) Set(text string) error {
 	if o.isSet {
-		return errors.New("it takes one value; undo the later calls first, and then the others")
+		return errors.New("the flag takes one value; run one undo for each, the later calls first")
 	}
 	*o = once{text, true}
 	return nil

@@ -19,7 +19,7 @@ func warnOfIdleRules(c server.Config) {
 	for _, name := range slices.Sorted(maps.Keys(c.Services)) {
 		for _, rule := range c.Services[name].Allow {
 			if reason := whyIdle(rule, c.Services[name].URL); reason != "" {
-				c.Log.Warn("a rule of allow matches nothing that the service has: "+reason, "service", name,
+				c.Log.Warn("a rule of allow matches no real path of the service: "+reason, "service", name,
 					"rule", rule)
 			}
 		}

@@ -37,8 +37,8 @@ func warnOfSharedWebhooks(c server.Config) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Webhooks)) {
 		if len(c.Webhooks[name].Machines) == 0 {
-			c.Log.Warn("a webhook serves all machines, so a delivery to another host name is applied in "+
-				"another machine; set its option machines", "webhook", name)
+			c.Log.Warn("a webhook serves all machines, so a delivery sent to the wrong host name "+
+				"changes the wrong machine; set its option machines", "webhook", name)
 		}
 	}
 }

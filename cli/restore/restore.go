@@ -147,8 +147,8 @@ func runInDataPath(c *cli.Context, env connect.Env, o Options) error {
 	o.Config = complete
 	o.ID, o.Dir = 1, filepath.Join(path, "node1")
 	if err = runOffline(c, env, o); errors.Is(err, datadir.ErrSameName) {
-		return exit.Usagef("no node waits on the data path %s: start the nodes on all hosts, and repeat "+
-			"the command. Without them, it restores only node 1, and %w", path, err)
+		return exit.Usagef("no node waits on the data path %s: start the nodes on all hosts, and "+
+			"repeat the command. Node 1 cannot be restored alone, because %w", path, err)
 	}
 	return err
 }

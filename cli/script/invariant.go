@@ -72,8 +72,8 @@ func (c *change) guardInvariant(ctx context.Context, tried answer) error {
 		}
 		return &core.Failure{Code: scripting.Refused, Message: why + "; nothing has changed; " + advice}
 	case checked["verdict"] == reserved.InvariantUnchecked && converts: // the entry refuses no convert
-		c.warn("a convert that breaks the invariant is not refused, as the invariant cannot be " +
-			"checked first: " + why)
+		c.warn("convert may break the invariant unnoticed, as the invariant cannot be checked " +
+			"first: " + why)
 	}
 	return err
 }

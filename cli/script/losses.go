@@ -80,7 +80,7 @@ func (c *change) checkRepetition(ctx context.Context, query []byte, losses answe
 		reason += fmt.Sprintf("; the log could not be searched for an undo (%v)", err)
 	}
 	return nil, &core.Failure{Code: scripting.Refused, Message: reason + "; nothing has changed; " +
-		"let migrate leave the migrated rows alone or, if it does, add --skip-checks"}
+		"make migrate skip the rows that are already migrated; if it already does, add --skip-checks"}
 }
 
 // warn prints a warning about the data, once.

@@ -43,8 +43,8 @@ func (b *rollingBack) verify(
 		data, err := scripting.EncodeRollbackPlan(way, b.skips)
 		if report, err = c.command(ctx, data, err); errors.Is(err, core.ErrUnknownOutcome) &&
 			!b.rollout.isPlan { // nothing has changed either way
-			return nil, exit.Mark(fmt.Errorf("the plan has no answer: %s", err.Error()),
-				client.ErrUnavailable)
+			return nil, exit.Mark(fmt.Errorf("the check before the rollback got no answer, and nothing "+
+				"has changed; try again: %s", err.Error()), client.ErrUnavailable)
 		} else if err != nil {
 			return nil, err
 		}

@@ -180,8 +180,9 @@ func (r *rollout) checkWatched(ctx context.Context, awaitsCalls func() bool) (ok
 		case r.skipsChecks:
 			return true, nil
 		case isFinal && isUnchecked:
-			return false, exit.Mark(fmt.Errorf("check the machines: no replica of %s has reported on the "+
-				"new version", fleet.Some(silent)), client.ErrUnavailable)
+			return false, exit.Mark(fmt.Errorf("the health of the new version is unknown: no replica "+
+				"of %s has reported on it; see raft-client cluster why", fleet.Some(silent)),
+				client.ErrUnavailable)
 		case isFinal || !r.isSuspicious() && !isUnchecked && !awaitsCalls():
 			return true, nil
 		}

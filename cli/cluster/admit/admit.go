@@ -77,8 +77,8 @@ func run(ctx context.Context, o Options) (outcome, error) {
 	}
 	reply, err := c.Do(ctx, client.Request{Kind: core.RequestProbe}) // waits for a leader
 	if err != nil {
-		err = fmt.Errorf("the disk is admitted, but there is no leader yet (raft-client cluster why "+
-			"shows the reason): %w", err)
+		err = fmt.Errorf("the node is admitted with its new disk, but the cluster has no leader yet "+
+			"(see raft-client cluster why): %w", err)
 		return outcome{}, exit.Mark(err, exit.ErrUnhealthy)
 	}
 	return outcome{exit.Node(reply.Leader), reply.Index, admission.Disk, reply.Leader, o.Node}, nil
@@ -98,8 +98,8 @@ func (o Options) admission(nodes []diagnose.Node) (core.Admission, error) {
 	})
 	switch {
 	case i < 0:
-		return core.Admission{}, fmt.Errorf("%w: node %d did not return the id of its disk",
-			client.ErrUnavailable, o.Node)
+		return core.Admission{}, fmt.Errorf("%w: node %d did not report its status; check that it "+
+			"runs and is in --endpoints", client.ErrUnavailable, o.Node)
 	case nodes[i].Status.DiskID == 0:
 		return core.Admission{}, &core.Failure{Code: "invalid", Message: fmt.Sprintf(
 			"node %d has no disk id: it runs an earlier version; update its binary first", o.Node)}

@@ -29,7 +29,7 @@ const maxRounds = 3
 const partialSuffix = ".partial"
 
 var (
-	errReplaced   = errors.New("it was replaced while it was saved")
+	errReplaced   = errors.New("it was replaced during the backup")
 	errUnrestored = errors.New("it is not restored yet")
 	errPartial    = errors.New("the backup is partial")
 )

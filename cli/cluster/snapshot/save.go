@@ -206,8 +206,8 @@ func (o Save) write(ctx context.Context, s *connect.Session) (backup.Meta, error
 		meta, err = files.VerifyBackup(temporary, meter)
 	}
 	if err == nil && meta.Snapshot.Index < atLeast { // the node was restarted or resynced meanwhile
-		err = fmt.Errorf("%w: the state of node %d went back to entry %d, want at least %d",
-			client.ErrBackup, meta.Node, meta.Snapshot.Index, atLeast)
+		err = fmt.Errorf("%w: node %d fell back to entry %d during the backup, which needs entry %d; "+
+			"try again", client.ErrBackup, meta.Node, meta.Snapshot.Index, atLeast)
 	}
 	if err == nil {
 		err = os.Rename(temporary, o.File)

@@ -162,7 +162,7 @@ func TestSaveHasEveryAcknowledgedWrite(t *testing.T) {
 		{"a removed node", "removed", 3, 2, client.ErrUnavailable, "node 3 (removed) may lack"},
 		{"a deposed leader", "leader", 3, 2, core.ErrUnknownOutcome, "save FILE --from 3"},
 		{"a follower that lags", "follower", 3, 9, nil, "it has applied entry 3 of 10"},
-		{"a state that is set back", "follower", 10, 9, nil, "went back to entry 3, want at least 10"},
+		{"a state that is set back", "follower", 10, 9, nil, "fell back to entry 3 during the backup"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := &connecttest.Cluster{

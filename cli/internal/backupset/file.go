@@ -153,7 +153,7 @@ func (s *scanner) scan(set *Set) error {
 		return io.EOF
 	}
 	if _, err := s.members.Next(); err != io.EOF {
-		return cmp.Or(err, errors.New("a file that the manifest does not list"))
+		return cmp.Or(err, errors.New("the backup has a file that its manifest does not list"))
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func (s *scanner) next(name string) (offset, size int64, _ error) {
 		return 0, 0, err
 	}
 	if h.Name != name || h.Typeflag != tar.TypeReg {
-		return 0, 0, fmt.Errorf("got %.100q, want the file %s", h.Name, name)
+		return 0, 0, fmt.Errorf("the backup has %.100q in place of the file %s", h.Name, name)
 	}
 	offset, _ = s.in.Seek(0, io.SeekCurrent) // it cannot fail, and tar.Reader does not read ahead
 	if h.Size > s.in.Size()-offset {

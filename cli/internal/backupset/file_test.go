@@ -138,11 +138,11 @@ func TestInvalidArchives(t *testing.T) {
 	const first = `{"version":1,"machines":[{"name":"default"}`
 	for want, file := range map[string][]byte{
 		"got 2, want 1":       archiveOf(`{"version":2,"machines":7}`),
-		"must be default":     archiveOf(`{"version":1}`),
+		"machine default":     archiveOf(`{"version":1}`),
 		"lower-case letters":  archiveOf(first + `,{"name":"../a","replicas":1}]}`),
 		"has 2 replicas":      archiveOf(first + `,{"name":"a","replicas":2}]}`),
 		"listed twice":        archiveOf(first + `,{"name":"a","replicas":1}],"lacks":[{"name":"a"}]}`),
-		"want the file":       archiveOf(first+`]}`, "other.snap"),
+		"in place of":         archiveOf(first+`]}`, "other.snap"),
 		"does not list":       archiveOf(first+`]}`, "default.snap", "more"),
 		"has 0 bytes, want 5": archiveOf(first[:len(first)-1]+`,"bytes":5}]}`, "default.snap"),
 	} {

@@ -103,7 +103,7 @@ func decodeManifest(src []byte) (m Manifest, err error) {
 
 func (m Manifest) check() error {
 	if len(m.Machines) == 0 || m.Machines[0].Name != core.DefaultMachine {
-		return fmt.Errorf("the first machine must be %s", core.DefaultMachine)
+		return fmt.Errorf("the list of machines does not begin with machine %s", core.DefaultMachine)
 	}
 	if n := len(m.Machines) - 1 + len(m.Lacks); n > directory.MaxGroups {
 		return fmt.Errorf("%d machines, limit %d", n, directory.MaxGroups)

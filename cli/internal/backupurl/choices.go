@@ -40,7 +40,7 @@ func (g *generation) command(tip archive.Backup) string {
 // errUnrelated is the error for generations that have no common ancestor.
 func errUnrelated(ctx context.Context, bucket archive.Bucket, all []*generation) error {
 	return errChoose(ctx, all, time.Time{}, fmt.Errorf("%s has backups of %d clusters or machines, "+
-		"and none is known to descend from all others", bucket, len(all)))
+		"and it is unclear which is the current one", bucket, len(all)))
 }
 
 // byLikelihood sorts generations by the entries that they have got since a fork: those of old hosts
@@ -106,10 +106,10 @@ func errChoose(ctx context.Context, all []*generation, fork time.Time, reason er
 			fmt.Fprintf(&list, "\n    %s", g.command(tip))
 		}
 	}
-	return exit.Usagef("%w; add a file to the URL as below. To end this refusal, give the cluster "+
-		"that you keep a new backup URL, and keep all files here: they have its earlier states. A "+
-		"drill can have more entries than a quiet cluster, so compare the times of the last backups, "+
-		"and read each state with query --from. The first history %s:%s",
+	return exit.Usagef("%w; add a file to the URL as below. To choose, compare the times of the "+
+		"last backups and read each state with query --from: a test copy can have more entries than "+
+		"the real cluster. Then give the cluster that you keep a new backup URL, and keep all files "+
+		"here: they have its earlier states. The first history %s:%s",
 		openChoice{reason}, why, list.String())
 }
 

@@ -182,7 +182,8 @@ func decodeList(data []byte) (*directory.Directory, error) {
 	}
 	all := slices.Concat(d.Groups, d.Unrestored)
 	if len(all) > directory.MaxGroups || slices.Contains(all, nil) {
-		return nil, fmt.Errorf("want at most %d groups, and none that is null", directory.MaxGroups)
+		return nil, fmt.Errorf("the file is damaged: it has a null entry or more than %d machines",
+			directory.MaxGroups)
 	}
 	for _, g := range all {
 		if err := directory.CheckName(g.Name); err != nil {

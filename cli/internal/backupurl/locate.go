@@ -132,8 +132,8 @@ func readTips(
 			"and --at latest for an archived log. The newest that can be read:\n  %s", err,
 			len(unreadable), choices(list))
 	case len(list) == 0 && others > 0:
-		return nil, fmt.Errorf("%s %w of history %v, only of other histories", bucket, ErrNoBackup,
-			history)
+		return nil, fmt.Errorf("%s %w of history %v, only of other clusters or machines, or from "+
+			"before or after a restore", bucket, ErrNoBackup, history)
 	case len(list) == 0:
 		return nil, fmt.Errorf("%s %w", bucket, ErrNoBackup)
 	}

@@ -60,7 +60,7 @@ func decode(line []byte, target any) error {
 		return err
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("more than one value")
+		return errors.New("the line has more than one JSON value")
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ func TestWrongLinesAreNamed(t *testing.T) {
 			"[store.wal]?",
 		"[store.wal]\ntick = 1s": "2: unknown key store.wal.tick; did you mean tick, which must come " +
 			"before the first section?",
-		"base-port = 9000": "1: base-port is a flag, to which a node adds its id; write " +
+		"base-port = 9000": "1: base-port is only a flag; in the file, write " +
 			"base_port = 9001, the port of node 1",
 		"base_port = 1":              `1: base_port must be a port from 2 to 65535, got "1"`,
 		"tick = 1s\r\ntick = 2s":     "2: tick is set twice, first in line 1",

@@ -214,6 +214,6 @@ func wrongBasePort(value string) error {
 	if port, err := strconv.ParseUint(value, 10, 16); err == nil {
 		example = fmt.Sprintf(" = %d", port+1)
 	}
-	return fmt.Errorf("%s is a flag, to which a node adds its id; write %s%s, the port of node 1",
+	return fmt.Errorf("%s is only a flag; in the file, write %s%s, the port of node 1",
 		flagOf[BasePort], BasePort, example)
 }

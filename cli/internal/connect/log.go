@@ -148,8 +148,8 @@ func (b *body) Read(p []byte) (int, error) {
 			return 0, err
 		}
 		if n := int64(len(piece)); n == 0 || n > b.meta.Size-b.offset {
-			return 0, fmt.Errorf("snapshot %v of %s: %d bytes at %d of %d",
-				b.meta.Position, endpoint, n, b.offset, b.meta.Size)
+			return 0, fmt.Errorf("the download of snapshot %v failed: %s sent %d bytes at offset %d, "+
+				"but the snapshot has %d bytes", b.meta.Position, endpoint, n, b.offset, b.meta.Size)
 		}
 		b.piece, b.offset = piece, b.offset+int64(len(piece))
 		b.sum = crc64.Update(b.sum, ecma, piece)

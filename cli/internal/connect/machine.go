@@ -181,7 +181,7 @@ func (o Options) WithDirectory(do func(*client.Client) error) error {
 	defer opened.Close()
 	c, ok := opened.(*client.Client)
 	if !ok {
-		return fmt.Errorf("a client of type %T has no directory", opened)
+		return fmt.Errorf("internal error: a client of type %T cannot look up machines", opened)
 	}
 	return do(c)
 }

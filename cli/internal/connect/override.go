@@ -166,9 +166,8 @@ type withheldClient struct {
 func (w withheldClient) Do(ctx context.Context, r client.Request) (client.Reply, error) {
 	reply, err := w.Client.Do(ctx, r)
 	if core.IsDenied(err) {
-		err = fmt.Errorf("%w; lock has withheld the credentials that go with %s, because its cluster "+
-			"is not known to be that one; give lock its own by --token-file, or by --user and "+
-			"--password-file", err, w.variable)
+		err = fmt.Errorf("%w; lock did not send the credentials that go with %s, as they may be for "+
+			"another cluster; give lock --token-file, or --user and --password-file", err, w.variable)
 	}
 	return reply, err
 }

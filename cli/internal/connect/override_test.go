@@ -145,7 +145,7 @@ func TestCredentialsOfTheEnvironmentStayWithItsCluster(t *testing.T) {
 	const (
 		data     = "RAFT_ENDPOINTS=d:1 RAFT_TOKEN=of-data"
 		ann      = "RAFT_ENDPOINTS=d:1 RAFT_USER=ann RAFT_PASSWORD=of-data"
-		withheld = "give lock its own by --token-file"
+		withheld = "give lock --token-file"
 	)
 	files := twoClusters(t)
 	for _, c := range []struct{ variables, lock, want string }{

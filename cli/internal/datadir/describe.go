@@ -170,14 +170,15 @@ func readDescription(path string) (d Description, err error) {
 func (d *Description) check() error {
 	switch {
 	case d.Format != descriptionFormat:
-		return fmt.Errorf("it has format %d, want %d", d.Format, descriptionFormat)
+		return fmt.Errorf("the description has format %d, but this binary reads format %d; use the "+
+			"same release on all hosts", d.Format, descriptionFormat)
 	case d.Node == 0 || d.Cluster == "" || d.Mark == "" || len(d.Logs) == 0 ||
 		d.Logs[0].Group != core.DefaultGroup:
 		return errors.New("a field is missing")
 	}
 	for i, l := range d.Logs {
 		if i > 0 && l.Group <= d.Logs[i-1].Group {
-			return errors.New("the groups are not in ascending order")
+			return errors.New("the description is damaged: its machines are out of order")
 		}
 		if _, _, err := core.DecodeMembership(l.Members); err != nil && l.Last.Index > 0 {
 			return err

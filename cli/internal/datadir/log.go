@@ -71,7 +71,8 @@ func HistoryOf(dir string, g core.GroupID) (core.History, error) {
 	listed, err := nodedir.ReadReplicas(nodedir.Corrected(vfs.OS()), dir)
 	i := slices.IndexFunc(listed.Replicas, func(r nodedir.Replica) bool { return r.Group == g })
 	if i < 0 {
-		return core.History{}, cmp.Or(err, fmt.Errorf("%s does not list group %d", dir, g))
+		return core.History{}, cmp.Or(err,
+			fmt.Errorf("%s has no replica of the machine with id %d", dir, g))
 	}
 	return listed.Replicas[i].History, nil
 }

@@ -150,7 +150,8 @@ func removeGroup(store, src core.Store, g core.GroupID) error {
 		return err
 	}
 	if is.Last != was.Last || is.Hard != was.Hard {
-		return exit.Usagef("the node has run since group %d was set aside", g)
+		return exit.Usagef("the replica of the machine with id %d was not removed: the node has run "+
+			"since the replica was copied aside", g)
 	}
 	return store.Write([]core.Update{{Group: g, Remove: true}})
 }

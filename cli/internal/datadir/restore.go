@@ -93,8 +93,8 @@ func Restore(r RestoreRequest) (Restored, error) {
 	case err != nil:
 		return Restored{}, nodedir.Damaged(err, r.File)
 	case meta.Group != core.DefaultGroup && meta.Name == "":
-		return Restored{}, exit.Usagef("%s: it holds group %d, but a node starts with group %d", r.File,
-			meta.Group, core.DefaultGroup)
+		return Restored{}, exit.Usagef("%s is a backup of the machine with id %d; a node needs one "+
+			"of machine default (id %d)", r.File, meta.Group, core.DefaultGroup)
 	case meta.Cluster == core.ClusterIDOf(r.Cluster) && (!r.IsForming || meta.History.ID == 0):
 		return Restored{}, exit.Mark(exit.Usagef("--cluster is %q, the same as in the backup: choose "+
 			"another name, so that nodes of the old and the new cluster cannot connect to each other",

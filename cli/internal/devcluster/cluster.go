@@ -270,7 +270,7 @@ func (m *member) hears(from *member) bool {
 func (c *Cluster) SlowDisk(id core.NodeID, d time.Duration) error {
 	disk := &c.members[id].disk
 	if d > 0 && !disk.isUsed.Load() {
-		return exit.Usagef("store %s does not use Env.FS, so its syncs cannot be delayed",
+		return exit.Usagef("a slow disk cannot be simulated with store %s, which bypasses Env.FS",
 			c.config.Store.Name)
 	}
 	disk.delay.Store(int64(d))

@@ -44,7 +44,7 @@ func (b *buffer) Write(p []byte) (n int, err error) {
 		case <-time.After(maxStall):
 		}
 		if b.spill, err = files.NewScratch(); err != nil {
-			return 0, fmt.Errorf("keep the rows while the output is not read: %w", err)
+			return 0, fmt.Errorf("the rows cannot be buffered in a temporary file: %w", err)
 		}
 	}
 	n, err = b.spill.File.Write(p)

@@ -27,8 +27,8 @@ type source struct {
 // check returns an error unless the state includes an entry. A resync may have set it back.
 func (s source) check(atLeast core.Index) error {
 	if s.index < atLeast {
-		return fmt.Errorf("%w: the state went back to entry %d, want at least %d", client.ErrBackup,
-			s.index, atLeast)
+		return fmt.Errorf("%w: the node fell back to entry %d during the export, which needs entry %d",
+			client.ErrBackup, s.index, atLeast)
 	}
 	return nil
 }

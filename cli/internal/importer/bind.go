@@ -262,7 +262,7 @@ func (c *command) assignUnnamed(fields []field, unnamed map[string]int) error {
 	case len(unnamed) == 0:
 	case c.passing == byFields: // join has checked the places
 	case c.isOfMap && !has(rowfile.Owner):
-		return errors.New("the row has no owner")
+		return errors.New("the row has no field owner")
 	case !has(rowfile.Key) && has(rowfile.Value) && len(c.Parameters) > len(c.fields):
 		return errors.New("the row has no key")
 	}

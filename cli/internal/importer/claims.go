@@ -76,8 +76,9 @@ func (cl *claims) check(c *command) error {
 	}
 	claim, displaced := cl.claiming.first, cl.identities[unclaimed:]
 	return &rowfile.LineError{Line: claim.line, Err: fmt.Errorf(
-		"this row has value.%.64s for %s of %s, but %d rows would pass their %s there. To pass the "+
-			"%[5]s in every row, add --ignore %[6]s; to leave %[2]s empty in those rows, add --ignore %[7]s",
+		"the parameter %[2]s of %[3]s would get value.%.64[1]s in this row, but the %[5]s in %[4]d "+
+			"other rows. To pass the %[5]s in every row, add --ignore %[6]s; to leave %[2]s empty in "+
+			"those rows, add --ignore %[7]s",
 		claim.field, claim.target, c.Signature(), changed, displaced[0],
 		quote.Shell(innerPrefix+claim.field), strings.Join(displaced, " --ignore "))}
 }

@@ -43,7 +43,8 @@ func (b *binder) spread(c *command, fields []field) ([]field, error) {
 	}
 	record, isRecord := b.fieldsOf(fields[at].Value)
 	if !isRecord && !isNull(fields[at]) {
-		return nil, fmt.Errorf("value has no named fields for the parameters of %s", c.Signature())
+		return nil, fmt.Errorf("the field value must be an object with the parameters of %s",
+			c.Signature())
 	}
 	return c.join(slices.Delete(fields, at, at+1), record)
 }

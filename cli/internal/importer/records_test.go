@@ -42,7 +42,7 @@ func TestRecordsGoBackThroughTheCommandThatStoredThem(t *testing.T) {
 		{"typed", lines("1", `{"zip":"007"}`), ""},
 		{"counted --rename count=n", lines(`"a"`, `{"count":3}`), ""},
 		{"save", lines("1", `{"a":1}`, "2", `{"doc":1}`), "add --rename value=doc"},
-		{"save", lines("1", `{"a":1,"doc":2}`), "the whole table is passed as doc"},
+		{"save", lines("1", `{"a":1,"doc":2}`), "all of value is passed as doc"},
 		{"save", lines("1", `{"doc":1}`, "2", `{"a":1}`, "3", `{"a":2}`), "value does not consist of"},
 		{"save", lines("1", `{"doc":1}`, "2", "9", "3", "8"), "value does not consist of"},
 		{"save", lines("1", `{"a":1,"doc":2}`, "2", `{"doc":1}`, "3", `{"a":2,"doc":3}`), "as doc"},
@@ -77,8 +77,8 @@ func TestRecordsThatAreAmbiguousOrDoNotFitAreRefused(t *testing.T) {
 	t.Parallel()
 	c := start(t, "testdata/records.lua")
 	for _, test := range [][3]string{
-		{"signed", lines("1", `{"author":"ann"}`), "add --rename value.author=author. Only if doc " +
-			"is to get each whole table, add --rename value=doc"},
+		{"signed", lines("1", `{"author":"ann"}`), "add --rename value.author=author. " +
+			"To pass all of value as doc, add --rename value=doc"},
 		{"save", lines("1", `{"doc":1}`, "2", "[]"), "line 2: the file fits save(id, doc) in two ways"},
 		{"save", lines("1", "{}", "2", `{"doc":1}`), "line 1: the file fits save(id, doc) in two ways"},
 		{"save", lines("1", `{"doc":1}`, "2", `{"a":1}`), "line 2: the file fits save(id, doc) in two"},
@@ -86,7 +86,7 @@ func TestRecordsThatAreAmbiguousOrDoNotFitAreRefused(t *testing.T) {
 		{"person", lines("1", `{"name":"a","years":1}`), "value.years in this row has no parameter"},
 		{"reading", lines("1", `{"value":2}`, "2", `{"value":3}`, "3", metre), "line 3: the file fits"},
 		{"person --ignore value.x", lines("1", `{"age":9,"at":5,"x":1}`), `field \"value.at\"`},
-		{"counted --rename count=n", lines("1", `{"count":9}`, "2", "9"), "line 2: value has no named"},
+		{"counted --rename count=n", lines("1", `{"count":9}`, "2", "9"), "line 2: the field value"},
 		{"person --rename age=age", lines("1", `{"age":1,"key":2}`), `field \"value.key\"`},
 		{"with_id --rename note=note", lines("1", `{"id":2,"note":"x"}`), `field \"key\"`},
 		{"by_mail", lines("1", `{"mail":1,"name":"Ann"}`, "2", `{"mail":3}`), `field \"key\"`},

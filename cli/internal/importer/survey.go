@@ -271,8 +271,9 @@ func (e *evidence) fitting(b *binder) (passing, error) {
 		return whole, e.errTwoWays(b, e.lacksTarget.line, named,
 			"this value has no field for "+e.lacksTarget.target, "add "+flagForFields(named.field))
 	}
-	b.warn(c.Signature(), "line %d: the field value.%s is passed to %s. To pass the whole table "+
-		"instead, add %s", named.line, named.field, c.Signature(), b.flagForWhole(named.target))
+	b.warn(c.Signature(), "line %d: the field value.%s is passed to %s. To pass all of value as "+
+		"one argument instead, add %s", named.line, named.field, c.Signature(),
+		b.flagForWhole(named.target))
 	return byFields, nil
 }
 
@@ -303,8 +304,8 @@ func flagForFields(field string) string {
 // objection says what speaks against that, and advice tells the user how to pass fields anyway.
 func (e *evidence) errTwoWays(b *binder, line int, named sighting, objection, advice string) error {
 	return &rowfile.LineError{Line: line, Err: fmt.Errorf(
-		"the file fits %s in two ways: value.%.64s in line %d has the name of a parameter, but %s. To "+
-			"pass each field to its own parameter, %s. Only if %s is to get each whole table, add %s",
+		"the file fits %s in two ways: value.%.64s in line %d has the name of a parameter, but %s. "+
+			"To pass each field to its own parameter, %s. To pass all of value as %s, add %s",
 		e.whole.Signature(), named.field, named.line, objection, advice, named.target,
 		b.flagForWhole(named.target))}
 }
@@ -323,7 +324,7 @@ func (e *evidence) warnOfWhole(b *binder) {
 	default:
 		reason = fmt.Sprintf("no field of value, such as %.64q, names a parameter", at.field)
 	}
-	b.warn(c.Signature(), "line %d: %s of %s, so the whole table is passed as %s in every row. If "+
+	b.warn(c.Signature(), "line %d: %s of %s, so all of value is passed as %s in every row. If "+
 		"that is right, add %s; otherwise --rename value.FIELD=PARAMETER or --ignore value.FIELD",
 		at.line, reason, c.Signature(), cmp.Or(at.target, rowfile.Value),
 		b.flagForWhole(cmp.Or(at.target, rowfile.Value)))

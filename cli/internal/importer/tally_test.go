@@ -81,9 +81,9 @@ func TestOneRowDoesNotTakeTheKeyFromTheOthers(t *testing.T) {
 	odd := lines(`"c"`, `{"age":3,"id":77,"name":"c"}`)
 	for line, input := range []string{odd + a + b, a + odd + b, a + b + odd} {
 		c.input = input
-		c.fails(exit.Failed, fmt.Sprintf("line %d: this row has value.id for id of add(id, name, age), "+
-			"but 2 rows would pass their key there. To pass the key in every row, add --ignore "+
-			"value.id; to leave id empty in those rows, add --ignore key", line+1),
+		c.fails(exit.Failed, fmt.Sprintf("line %d: the parameter id of add(id, name, age) would get "+
+			"value.id in this row, but the key in 2 other rows. To pass the key in every row, add "+
+			"--ignore value.id; to leave id empty in those rows, add --ignore key", line+1),
 			"import", "-", "--command=add")
 	}
 	c.exports("rows", "")

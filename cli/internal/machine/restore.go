@@ -87,7 +87,8 @@ func newRestore(env connect.Env) *cli.Command {
 					return backupurl.ExitError(err)
 				}
 				if c.Bool("reset-time") && !r.IsZero() {
-					return exit.Usagef("--reset-time needs a backup; restore a moment before the log went ahead")
+					return exit.Usagef("--reset-time needs a backup; from a log, restore a moment before " +
+						"its time jumped ahead")
 				}
 				return run(c, o, r)
 			})(c)

@@ -121,7 +121,7 @@ func (r *Replay) Verify(play func(*core.Entry) error) error {
 	at, p := r.At.Index, &r.proof
 	// Entries that change nothing, such as the first of a new leader, need no later digest.
 	isKnown := p.matched.Sum != 0 && r.digestOf(p.matched.Kind) == p.matched.Sum
-	why := errors.New("the source has none")
+	why := errors.New("the source has no digest")
 	var stopped error // by play
 	step := func(e *core.Entry) error {
 		if play == nil {
@@ -155,7 +155,7 @@ func (r *Replay) Verify(play func(*core.Entry) error) error {
 	} else if unproven := max(p.last, r.span.Meta.Snapshot.Index); unproven < at && !isKnown {
 		r.warn("the replay of machine %s is not compared with a digest from entry %d on: %v",
 			cmp.Or(r.span.Meta.Name, core.DefaultMachine), unproven+1,
-			cmp.Or(why, errors.New("the machine has none")))
+			cmp.Or(why, errors.New("the machine has no digest")))
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func (r *Replay) Verify(play func(*core.Entry) error) error {
 func (r *Replay) playToDigest(spans []Span, play func(*core.Entry) error) error {
 	last := r.proof.digests[0].Index
 	if ahead := last - r.At.Index; r.options.IsRead && ahead > maxReadAhead {
-		return fmt.Errorf("the next one is %d entries after the moment, and a read replays at most %d",
+		return fmt.Errorf("the next digest is %d entries later, and a read replays at most %d entries",
 			ahead, maxReadAhead)
 	}
 	if reach := Reach(spans, r.At.Index); reach < last {
@@ -179,7 +179,7 @@ func (r *Replay) playToDigest(spans []Span, play func(*core.Entry) error) error 
 // a base that is no backup, but was rebuilt.
 func Confirm(ctx context.Context, s Span, o Options) error {
 	if len(s.Digests) == 0 {
-		return errors.New("the log has no digest to verify it with")
+		return errors.New("the rebuilt state cannot be verified, as the log has no digest")
 	}
 	want := s.Digests[len(s.Digests)-1]
 	o.Warnings, o.MaySwap = nil, true

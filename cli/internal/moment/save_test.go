@@ -77,7 +77,7 @@ func TestReplayIsComparedWithTheDigestsAroundItsMoment(t *testing.T) {
 		{digests: []Digest{other(3), same(5), same(20)}, proof: 20},
 		{digests: []Digest{other(5), same(20)}, want: "after entry 5, but the", differs: true},
 		{digests: []Digest{same(5), other(20)}, want: "after entry 20, but the", differs: true},
-		{want: "not compared with a digest from entry 1 on: the source has none"},
+		{want: "not compared with a digest from entry 1 on: the source has no digest"},
 		{digests: []Digest{same(5)}}, // the later entries change nothing
 		{digests: []Digest{other(28)}, want: "from entry 1 on: read entries from 25"},
 		{digests: []Digest{other(35)}, want: "the log lacks entry 31"},

@@ -102,8 +102,8 @@ func action(c *cli.Context, common connect.Options) (err error) {
 func (o options) cancel(ctx context.Context, c *client.Client) (connect.Result, error) {
 	err := c.CancelMoves(ctx, o.node)
 	if errors.Is(err, client.ErrUnfinished) {
-		err = fmt.Errorf("%w; a move returns by itself once its machine has a majority; see "+
-			"raft-client cluster why", err)
+		err = fmt.Errorf("%w; a cancelled move is undone by itself once its machine has a majority; "+
+			"see raft-client cluster why", err)
 	}
 	return cancelled{true, o.node}, err
 }

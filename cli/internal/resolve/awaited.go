@@ -51,9 +51,9 @@ func errRecorded(r source.Request, machine string, g *directory.Group) error {
 		remedy = "run this, and then repeat the command for any further machine"
 		command = g.Name + " " + r.Words(moment.Moment{Before: g.History.From + 1})
 	}
-	return exit.Usagef("the cluster has recorded the moment of tidelock restore, and %s. Only "+
-		"machine restore NAME takes another, with a date and time. For the recorded moment, %s:\n"+
-		"  raft-client machine restore %s", fault, remedy, command)
+	return exit.Usagef("tidelock restore has already chosen the moment, and %s. To restore one "+
+		"machine to another moment, use machine restore NAME with a date and time. For the chosen "+
+		"moment, %s:\n  raft-client machine restore %s", fault, remedy, command)
 }
 
 // checkNoted refuses a relative --at if the nodes have noted the time of an offline restore.

@@ -134,8 +134,8 @@ func (c Choice) check(b *Backup, isAwaited bool) error {
 		return err
 	}
 	if d.Find(c.Name, directory.Ready) != nil || d.Awaited(c.Name) != nil {
-		return exit.Usagef("the source has the state of machine %[1]s, but not that of its machine "+
-			"%[2]s; use a backup of %[2]s, or add --of %[1]s to give %[2]s the data of %[1]s", got, c.Name)
+		return exit.Usagef("the source has the data of machine %[1]s, not of machine %[2]s; use a "+
+			"backup of %[2]s, or add --of %[1]s to give %[2]s the data of %[1]s", got, c.Name)
 	}
 	if isAwaited {
 		return exit.Usagef("this cluster waits for the restore of machine %[2]s, but the source has "+

@@ -75,7 +75,8 @@ func (s *Supervisor) listen() (io.Closer, error) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /{operation}/{node}", func(w http.ResponseWriter, r *http.Request) {
 		if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte(own.Secret)) != 1 {
-			http.Error(w, "this port is for tidelock up", http.StatusForbidden)
+			http.Error(w, "this port is internal to tidelock up; clients use the API port of a node",
+				http.StatusForbidden)
 			return
 		}
 		id, _ := strconv.ParseUint(r.PathValue("node"), 10, 64) // no node has the id zero

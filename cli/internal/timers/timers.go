@@ -109,8 +109,8 @@ func skip(ctx context.Context, o connect.Options, s *connect.Session, data []byt
 	_, reply, err := s.Ask(ctx, core.RequestCommand, data)
 	switch f, ok := errors.AsType[*core.Failure](err); {
 	case ok && (f.Code == scripting.UnknownCommand || f.Code == scripting.BadArguments):
-		return &core.Failure{Code: scripting.Refused, Message: "times can be skipped from version 9 of " +
-			"the language on; see raft-client script upgrade" + connect.MachineSuffix(o)}
+		return &core.Failure{Code: scripting.Refused, Message: "skipping the times of a schedule " +
+			"needs version 9 of the language; see raft-client script upgrade" + connect.MachineSuffix(o)}
 	case err != nil:
 		return err
 	case o.JSON:
@@ -141,8 +141,8 @@ func (c selection) operate(
 		switch {
 		case err != nil:
 		case isScheduled && len(ids) == 0:
-			return &core.Failure{Code: scripting.NoTimer, Message: c.command + " has only the next timer " +
-				"of its schedule; to end that, push a version without the schedule"}
+			return &core.Failure{Code: scripting.NoTimer, Message: c.command + " has no timer but the " +
+				"next run of its schedule; to stop the schedule, push a version without it"}
 		case isScheduled:
 			quote.Fprintf(o.Err, "warning: the schedule %s goes on; to end it, push a version without it\n",
 				c.command)

@@ -60,7 +60,8 @@ func (o options) plan(c *cli.Context) (p plan, err error) {
 	if len(flags) == 0 && len(last.Flags) > 0 {
 		flags = last.Flags
 		if err := os.Chdir(o.resolve(last.From)); err != nil {
-			return p, fmt.Errorf("return to the directory of the last start: %w", err)
+			return p, fmt.Errorf("the working directory of the last start cannot be entered: %w; give "+
+				"the flags again", err)
 		}
 		fmt.Fprintln(o.Err, "as before:", program.Data(o.Err, strings.Join(flags, " ")))
 	}

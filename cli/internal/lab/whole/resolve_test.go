@@ -112,8 +112,8 @@ func TestNameSelectsTheMachineOfABackup(t *testing.T) {
 			{"DIR/all.tar", "OK", "shop-one"},
 			{l.url + " --of default", "the backup is of machine default", "default-one"},
 			{"DIR/all.tar --of default", "OK", "default-one"},
-			{"DIR/default.snap", "but not that of its machine shop", ""},
-			{"--at " + at, "but not that of its machine shop", ""},
+			{"DIR/default.snap", "not of machine shop", ""},
+			{"--at " + at, "not of machine shop", ""},
 			{"DIR/default.snap --of shop", "--of is shop, but the backup is of machine default", ""},
 			{"DIR/default.snap --of default", "OK", "default-one"},
 		} {
@@ -297,7 +297,7 @@ func TestRestoreOfAnUnfinishedRestoreLosesNothing(t *testing.T) {
 		l.Pass(42 * time.Second)
 		l.loseDisks([]core.NodeID{1}, l.url, "(shop)")
 		l.o.says("1", "cluster snapshot save DIR/default.snap", "OK")
-		l.o.says("1", "machine restore shop DIR/default.snap", "but not that of its machine shop")
+		l.o.says("1", "machine restore shop DIR/default.snap", "not of machine shop")
 		l.o.says("1", "machine restore --all "+l.url, "had not restored machine shop yet")
 		l.o.says("1", "get k", "default-new")
 		l.o.says("1", "query get k --on-machine shop", "shop-old")

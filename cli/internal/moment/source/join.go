@@ -111,8 +111,8 @@ func (r Request) checkSeam(ctx context.Context, earlier, present *Log) error {
 	}
 	hasOtherTime := got.time != 0 && want.time != 0 && got.time != want.time
 	if got.term != want.term || hasOtherTime {
-		return exit.Mark(fmt.Errorf("%s has another entry %d than the cluster, which has gone back in "+
-			"time, or of which a copy has run", r.path, index), ErrNotJoined)
+		return exit.Mark(fmt.Errorf("%s and the cluster differ at entry %d: the cluster was reset to "+
+			"older data, or the log is from a copy of the cluster", r.path, index), ErrNotJoined)
 	}
 	return nil
 }
