@@ -63,8 +63,8 @@ func NewBudget(limitBytes int) *Budget {
 		holdings: &holdings{
 			held: map[Credentials]holding{}, owned: map[string]int64{}, machines: map[string]int64{},
 		},
-		overMachineShare: fmt.Errorf("%w, less a reserve for other machines", refusal),
-		overShare:        fmt.Errorf("%w, less a reserve for users who hold less than this one", refusal),
+		overMachineShare: fmt.Errorf("%w, counting what is kept free for other machines", refusal),
+		overShare:        fmt.Errorf("%w, counting what is kept free for users who use less", refusal),
 	}
 }
 

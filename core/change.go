@@ -100,7 +100,7 @@ func DecodeChange(src []byte) (c Change, err error) {
 	}
 	upgrades := c.Places || c.Level != 0
 	if upgrades && len(c.Steps) > 0 {
-		return Change{}, fmt.Errorf("%w: an upgrade cannot be combined with steps", ErrChange)
+		return Change{}, fmt.Errorf("%w: an upgrade cannot also change members", ErrChange)
 	}
 	if len(c.Steps) == 0 && !upgrades && c.Epoch == 0 || len(c.Steps) > MaxMembers {
 		return Change{}, fmt.Errorf("%w: %d steps, want 1 to %d", ErrChange, len(c.Steps), MaxMembers)
@@ -130,7 +130,7 @@ func decodeStrictly(src []byte, into any) error {
 		return fmt.Errorf("%w: %w", ErrChange, err)
 	}
 	if _, err := decoder.Token(); err != io.EOF {
-		return fmt.Errorf("%w: more than one value", ErrChange)
+		return fmt.Errorf("%w: the request has more than one JSON value", ErrChange)
 	}
 	return nil
 }
