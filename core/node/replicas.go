@@ -86,7 +86,7 @@ func (h *Handler) Delete(g core.GroupID, done func(error)) {
 	case !ok:
 		return
 	case g == core.DefaultGroup:
-		done(fmt.Errorf("group %d cannot be deleted", g))
+		done(fmt.Errorf("internal error: the default machine (group %d) cannot be deleted", g))
 		return
 	case !h.engine.IsOpen(g):
 		h.erase(g, done)
