@@ -27,7 +27,7 @@ const (
 	shortLog = 10_000
 )
 
-var errLost = errors.New("this node no longer has it")
+var errLost = errors.New("this node no longer has the log entries to archive")
 
 // archiver archives the log of one machine. One step runs at a time.
 type archiver struct {

@@ -36,7 +36,7 @@ func (s *Scheduler) audit(ctx context.Context, n Node) {
 		if err == nil {
 			s.report.conflicts(why)
 		} else if !hasFailed && ctx.Err() == nil {
-			s.log.Warn("cannot tell whether a restore would choose among the backups", "err", err)
+			s.log.Warn("cannot check the backups for conflicts; the node will retry", "err", err)
 		}
 		hasFailed = err != nil
 	}

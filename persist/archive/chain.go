@@ -53,7 +53,7 @@ func listChains(
 	total := 0
 	for _, r := range runsIn(names, machine, history) {
 		if total += len(r.folders) * folderPieces; total > maxPieces {
-			return nil, nil, fmt.Errorf("%s has more than %d pieces of the log", machine, maxPieces)
+			return nil, nil, fmt.Errorf("the archived log in %s has over %d files", machine, maxPieces)
 		}
 		whole, cut := make([][]piece, len(r.folders)), make([][]piece, len(r.folders))
 		if err := inParallel(len(r.folders), func(i int) (err error) {
@@ -65,7 +65,7 @@ func listChains(
 		// Only the first folder is marked before it has a piece.
 		if n := len(r.folders) - 1; n > 0 && r.markers[r.folders[n]] != nil &&
 			len(whole[n])+len(cut[n]) == 0 {
-			r.lostEnd = corrupt(r.folder(r.folders[n]).String(), errors.New("its pieces are missing"))
+			r.lostEnd = corrupt(r.folder(r.folders[n]).String(), errors.New("its log files are missing"))
 		}
 		found := chainsOf(r, slices.Concat(whole...))
 		for _, p := range slices.Concat(cut...) {

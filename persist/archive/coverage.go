@@ -231,7 +231,7 @@ func (s *Span) Entries(
 	if n := before.index - p.prev.index; before != p.prev &&
 		(n == 0 || read.entries[n-1].Time != before.time) {
 		return dst, corrupt(s.run.folder(p.folder).String()+"/"+p.name(),
-			errors.New("it is of another copy of the cluster than the entries before it"))
+			errors.New("the file and the entries before it come from different copies of the cluster"))
 	}
 	return append(dst, read.entries[lo-p.prev.index-1:min(hi-1, p.last.index)-p.prev.index]...), nil
 }

@@ -66,7 +66,7 @@ func (s *Scheduler) RunDirectory(
 		} else {
 			wait = min(s.schedule.Every/4, maxPause)
 			if ctx.Err() == nil {
-				s.log.Warn("recording the list of machines beside the backups", "err", err)
+				s.log.Warn("cannot back up the list of machines; the node will retry", "err", err)
 			}
 		}
 	}

@@ -66,7 +66,7 @@ func (s *Scheduler) RunNotes(ctx context.Context, save func([]Note) error) {
 			s.memory.signal()
 		}
 		if err != nil && failure == nil {
-			s.log.Warn("the names of the last backups cannot be recorded yet", "err", err)
+			s.log.Warn("cannot record the names of the latest backups; the node will retry", "err", err)
 		}
 		failure = err
 	}

@@ -122,7 +122,7 @@ func readPiece(ctx context.Context, r *run, p piece) ([]core.Entry, error) {
 	folder := r.folder(p.folder)
 	url := folder.String() + "/" + p.name()
 	if p.bytes > maxPieceBytes {
-		return nil, corrupt(url, fmt.Errorf("it has %d bytes, limit %d", p.bytes, maxPieceBytes))
+		return nil, corrupt(url, fmt.Errorf("the file has %d bytes, limit %d", p.bytes, maxPieceBytes))
 	}
 	file, err := folder.Get(ctx, p.name())
 	if err != nil {

@@ -107,7 +107,7 @@ func (r *report) conflicts(why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if why != "" && r.status.Conflict == "" {
-		r.log.Warn("a restore would refuse to choose among the backups", "reason", why)
+		r.log.Warn("the backups conflict, so a restore would refuse to choose one", "reason", why)
 	}
 	r.status.Conflict = fmt.Sprintf("%.1024s", why)
 }

@@ -48,7 +48,7 @@ func NewReader(r io.Reader, path string) (*Reader, error) {
 	}
 	length := little.Uint32(head[12:])
 	if length > maxFields {
-		return nil, b.damage(12, fmt.Errorf("%w: %d bytes of fields, limit %d", errLength, length,
+		return nil, b.damage(12, fmt.Errorf("%w: a header of %d bytes, limit %d", errLength, length,
 			maxFields))
 	}
 	head = b.take(head, int(length))

@@ -48,7 +48,7 @@ func ReadAudit(fsys vfs.FS, dir string) ([]byte, error) {
 	}
 	if _, ok := DecodeAudit(content); !ok {
 		return nil, &core.CorruptError{Path: path, Offset: -1,
-			Err: errors.New("is not a recovery record")}
+			Err: errors.New("the file does not hold a valid record of a recovery")}
 	}
 	return content, nil
 }

@@ -32,7 +32,7 @@ func CompareFile(fsys vfs.FS, path string, want []byte) error {
 	for i := range got {
 		if got[i] != want[i] {
 			return &core.CorruptError{Path: path, Offset: int64(i),
-				Err: errors.New("it has changed since the node has written or read it")}
+				Err: errors.New("the file differs from what the node last wrote or read")}
 		}
 	}
 	return nil

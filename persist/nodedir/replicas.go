@@ -51,7 +51,7 @@ func ReadReplicas(fsys vfs.FS, dir string) (found Replicas, err error) {
 	for _, r := range found.Replicas {
 		if r.Group <= last || r.Name == "" || r.Disk == 0 || r.History.ID == 0 {
 			return Replicas{}, &core.CorruptError{Path: path, Offset: -1,
-				Err: errors.New("a field is missing, or the groups are not in ascending order")}
+				Err: errors.New("the list of replicas lacks a field or is out of order")}
 		}
 		last = r.Group
 	}

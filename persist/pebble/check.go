@@ -130,7 +130,7 @@ type tableFile struct {
 
 func (f *tableFile) ReadAt(p []byte, off int64) (int, error) {
 	if off < 0 || off > f.size-int64(len(p)) {
-		return 0, fmt.Errorf("%d bytes at %d are outside of the table", len(p), off)
+		return 0, fmt.Errorf("the table file is damaged: it has no %d bytes at offset %d", len(p), off)
 	}
 	n, err := f.file.ReadAt(p, off)
 	f.failure = cmp.Or(f.failure, err)

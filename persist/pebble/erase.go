@@ -104,7 +104,7 @@ func (s store) awaitRemoval(pace func(int) error) error {
 			return s.tree.syncDir()
 		}
 		if err == nil && time.Now().After(deadline) {
-			return fmt.Errorf("%s is not removed after %v", left[0], removalTime)
+			return fmt.Errorf("the store has not deleted the old file %s within %v", left[0], removalTime)
 		}
 		time.Sleep(erasePause)
 		err = cmp.Or(err, s.tree.failed(), pace(0))

@@ -18,7 +18,7 @@ import (
 )
 
 // errDisabled is returned by all files after disable was called.
-var errDisabled = errors.New("the store was abandoned")
+var errDisabled = errors.New("the store has been shut down")
 
 // errMissing is the damage that files.open reports.
 var errMissing = errors.New("the file or its directory is missing")

@@ -46,7 +46,7 @@ var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 	little     = binary.LittleEndian
 
-	errChunk = errors.New("chunk does not verify")
+	errChunk = errors.New("a chunk is damaged")
 )
 
 // scan checks a log, and reports whether it has any data.
@@ -69,7 +69,7 @@ func scan(fsys ours.FS, path string) (hasData bool, err error) {
 		}
 		if at := s.block(block[:n], off); at >= 0 {
 			return false, &core.CorruptError{Path: path, Offset: s.broken,
-				Err: fmt.Errorf("%w, and a later one does, at %d", errChunk, at)}
+				Err: fmt.Errorf("%w, and intact data follows at offset %d", errChunk, at)}
 		}
 		if n < blockBytes {
 			return s.hasData, nil

@@ -53,7 +53,7 @@ func (x *index) put(g *group, i core.Index, s slot) {
 	x.segment(s.segment).live += int64(s.length)
 }
 
-var errRecord = errors.New("record does not fit the log")
+var errRecord = errors.New("a record contradicts the log before it")
 
 // apply applies a record at off in the segment.
 func (x *index) apply(s *segment, off int64, r *record) error {

@@ -44,7 +44,7 @@ func (c *scanner) bytes(off, n int64) ([]byte, error) {
 }
 
 // errBroken is wrapped if the next bytes are not a valid frame that continues the log.
-var errBroken = errors.New("no batch that continues the log")
+var errBroken = errors.New("the next batch of records is missing or damaged")
 
 func broken(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{errBroken}, args...)...)

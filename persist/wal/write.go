@@ -209,16 +209,17 @@ func (l *Log) prove() error {
 	_, err := s.file.WriteAt(append(summary, l.builder.buf...), at)
 	if vfs.IsFull(err) {
 		if l.postponed != sequence {
-			l.config.Logger.Warn("the proof of the last batch is postponed", "cause", s.named(err))
+			l.config.Logger.Warn("the disk is full, so the log cannot mark its last write as complete "+
+				"yet; no data is lost", "cause", s.named(err))
 		}
 		l.postponed = sequence
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("write the proof of the last batch: %w", s.named(err))
+		return fmt.Errorf("mark the log's last write as complete: %w", s.named(err))
 	}
 	if err := s.file.Sync(); err != nil {
-		return fmt.Errorf("sync the proof of the last batch: %w", s.named(err))
+		return fmt.Errorf("sync the log after marking its last write as complete: %w", s.named(err))
 	}
 	l.proved = sequence
 	return nil

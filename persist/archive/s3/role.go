@@ -73,7 +73,7 @@ func newRole(region string) (*role, error) {
 func (r *role) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
 	v, err := r.IAM.RetrieveWithCredContext(c)
 	if err == nil && (v.AccessKeyID == "" || v.SecretAccessKey == "") {
-		err = errors.New("the answer has no keys")
+		err = errors.New("the response lacks an access key or a secret key")
 	}
 	left := time.Until(r.last.Expiration)
 	switch {

@@ -108,7 +108,7 @@ func (b *Bucket) putParts(ctx context.Context, name string, part []byte, r io.Re
 func (u *upload) add(ctx context.Context, part []byte) error {
 	number := len(u.parts) + 1
 	if number > maxParts {
-		return fmt.Errorf("the file has more than %d bytes", u.size)
+		return fmt.Errorf("the file is too large to upload to S3: it has more than %d bytes", u.size)
 	}
 	o := minio.PutObjectPartOptions{Md5Base64: contentMD5(part), DisableContentSha256: true}
 	return u.retry(ctx, "write", u.file, func(ctx context.Context) error {
