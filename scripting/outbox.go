@@ -195,7 +195,8 @@ func DecodeCalls(result []byte) (calls []OutsideCall, more bool, err error) {
 		}))
 	}
 	if err != nil || head.Kind != value.Array || last.Kind != value.Bool {
-		return nil, false, fmt.Errorf("scripting: %w: not a page of calls", value.ErrInvalid)
+		return nil, false, fmt.Errorf("scripting: %w: the reply is not a list of outside calls",
+			value.ErrInvalid)
 	}
 	return calls, last.Bool, nil
 }

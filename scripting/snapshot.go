@@ -132,8 +132,8 @@ func checkNames(declared []string, space *state.Space) error {
 	}
 	for i, name := range names {
 		if slices.Contains(names[:i], name) || i >= len(declared) && live.Len(i) == 0 {
-			return fmt.Errorf("%w: the collection %q stands there twice or for nothing", state.ErrFormat,
-				name)
+			return fmt.Errorf("%w: the collection %q is repeated, or empty and undeclared",
+				state.ErrFormat, name)
 		}
 	}
 	return nil

@@ -44,8 +44,8 @@ func (m *machine) save() error {
 	// It does no harm if the value never changes, so this is no reason to stop all nodes.
 	if err := m.codec.CheckExact(m.state); err != nil {
 		m.hasWarned = true
-		m.log.Error("a failed command or a restart changes the state", "machine", m.description.Name,
-			"err", err)
+		m.log.Error("the state is not the same once saved and loaded, so a failed command or a "+
+			"restart changes it", "machine", m.description.Name, "err", err)
 	}
 	return nil
 }

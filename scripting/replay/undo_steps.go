@@ -82,7 +82,7 @@ func (u *Undo) givenUp(t *target) error {
 // have changed. Errors: ErrChanged, ErrInvariant, *RefusalError.
 func (u *Undo) Restore(guard core.Index, skips bool) (_ []byte, err error) {
 	if u.entry.Index < guard {
-		return nil, fmt.Errorf("the log is played up to entry %d, want %d", u.entry.Index, guard)
+		return nil, fmt.Errorf("the replay has reached only entry %d, want %d", u.entry.Index, guard)
 	}
 	if err := u.check(u.step); err != nil {
 		return nil, err

@@ -19,7 +19,7 @@ const (
 )
 
 // ErrFormat is wrapped by the errors of Read, except for those of the reader.
-var ErrFormat = errors.New("state: not a written state")
+var ErrFormat = errors.New("state: the snapshot is damaged or has an unknown format")
 
 const pageSize = 256 // pairs read at a time
 

@@ -89,7 +89,7 @@ func (w *flow) checkCount(c *call) {
 	case c.firstSurplus(used) < 0:
 		w.accept(claim)
 	case g.Library != nil:
-		w.reject(claim, language.IgnoredArgument, "%s fails with more than %s", g.Name,
+		w.reject(claim, language.IgnoredArgument, "%s fails if it is given more than %s", g.Name,
 			Counted(used, "argument"))
 	case g.Name == "string.format":
 		w.reject(claim, language.IgnoredArgument, "string.format ignores argument %d; its format has %s",
@@ -169,7 +169,7 @@ func (w *flow) checkDeadline(c *call) {
 		case i == 2:
 			w.reject(claim, misplacedOption, "request fails with a table as its command; write %s", form)
 		case len(table.Fields) == 1 && fieldOf(table, "within") != nil:
-			w.reject(claim, misplacedOption, "this table is an argument of the internal command, and "+
+			w.reject(claim, misplacedOption, "this table is passed on to the internal command, so it "+
 				"sets no deadline; write %s", form)
 		}
 	}

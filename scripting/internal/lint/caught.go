@@ -61,8 +61,8 @@ func (w *flow) checkCaught(earlier *lua.Rules) {
 			continue
 		}
 		if name := raiser(c.inner, map[*frame]bool{}, isRounding); name != "" && len(h.fields) > 0 {
-			w.reject(claim, caughtError, "%s catches the error of %s, which for invalid places is a "+
-				"string in the new version of the language, and has been a table so far; test its type",
+			w.reject(claim, caughtError, "%s catches the error of %s; for an invalid number of places "+
+				"it was a table, and is a string in the new version of the language; test its type",
 				c.name(), name)
 		}
 		if name := raiser(c.inner, map[*frame]bool{}, isOfLibrary); name != "" && h.fields["message"] {

@@ -27,8 +27,8 @@ func (c *checker) checkRoutes() {
 			continue
 		}
 		if strings.Contains(r.Pattern, "{") {
-			warn("shared-ids", "all paths of "+r.Pattern+" share the ids of deliveries, so an id that "+
-				"comes to a second path runs nothing, and no signature covers the path; use a fixed path")
+			warn("shared-ids", "all paths of "+r.Pattern+" share their delivery ids, so a delivery is "+
+				"skipped if another path has had its id, and the path is not signed; use a fixed path")
 		}
 		if first := firstOf[r.Webhook]; first != "" {
 			warn("shared-webhook", r.Pattern+" and "+first+" have one webhook, so a delivery can be "+
