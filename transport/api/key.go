@@ -32,8 +32,8 @@ func (o *Options) SetKey(values []string) error {
 	case values[0] == "" || len(values[0]) > core.MaxKeyLength:
 		return Malformed("%s has %d bytes, want 1 to %d", KeyName, len(values[0]), core.MaxKeyLength)
 	case strings.HasPrefix(values[0], sessionKeyPrefix):
-		return Malformed("the idempotency key names a command of a session, which may have been " +
-			"applied; repeat it with the package tidelock for Python or JavaScript")
+		return Malformed("the idempotency key was made by the package tidelock for Python or " +
+			"JavaScript, and its command may have been applied; repeat the command with that package")
 	}
 	o.Key = values[0]
 	return nil

@@ -111,7 +111,8 @@ func readPage(ctx context.Context, query func() (core.Reply, error)) (page, erro
 			}
 		}
 	}
-	return page{}, fmt.Errorf("%w: %w: the node keeps no changes of keys", ErrStalled, core.ErrBusy)
+	return page{}, fmt.Errorf("%w: %w: the node is not recording changes of keys yet; try again",
+		ErrStalled, core.ErrBusy)
 }
 
 // decodePage reads the answer: a table with events, first and next.

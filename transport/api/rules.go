@@ -133,7 +133,7 @@ var Rules = map[string]Rule{
 func Guarded(ctx context.Context, g core.Guard, route string, handle func() error) error {
 	rule, ok := Rules[route]
 	if !ok {
-		return fmt.Errorf("the route %s has no rule", route)
+		return fmt.Errorf("internal error: the route %s has no access rule", route)
 	}
 	if !rule.IsDeferred && rule.Action != (core.Action{}) {
 		if err := Authorize(ctx, g, rule.Action); err != nil {

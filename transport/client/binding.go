@@ -16,7 +16,7 @@ import (
 var errUnsettled = errors.New("the nodes do not agree yet on which machine has this name")
 
 // errNoChannel is the answer of a node that has too many channels.
-var errNoChannel = errors.New("the node has too many channels")
+var errNoChannel = errors.New("clients use too many machines at once on this node")
 
 // noMachineError is the answer of a node that the cluster lacks the machine of the client.
 type noMachineError struct {

@@ -22,9 +22,9 @@ const (
 
 var (
 	// errUndecided is returned by pick before the client has chosen its cluster.
-	errUndecided = errors.New("no cluster was chosen yet")
+	errUndecided = errors.New("too few nodes have answered so far to tell which cluster to use")
 	// errNoHistory is returned for a node that has not heard from its leader yet.
-	errNoHistory = errors.New("the node does not know yet which history it belongs to")
+	errNoHistory = errors.New("the node has not yet learned the cluster's identity from a leader")
 )
 
 // clusterChoice is the cluster that a client belongs to, and the history of the cluster. Before its

@@ -125,7 +125,7 @@ func (c *Conn) accept(h Hello) (Status, error) {
 	}
 	c.handshakeTimer.Stop()
 	if !c.t.bind(c, h) {
-		return NotVerified, errors.New("link: the connection belongs to another node")
+		return NotVerified, errors.New("link: the connection is closed, or in use by another node")
 	}
 	return Accepted, nil
 }

@@ -37,7 +37,7 @@ func (t *Transport) verifyIdentity(h Hello) (Status, error) {
 }
 
 // errNoAddress is returned by probe if the address is unknown or belongs to another transport.
-var errNoAddress = errors.New("link: no address of this transport is known")
+var errNoAddress = errors.New("link: the node has no known address for this transport")
 
 // probe returns the identity with which the node of a hello answers at an address. It connects by a
 // temporary transport, which does not listen. The answer of any other node is an error. So is that

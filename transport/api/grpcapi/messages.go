@@ -245,5 +245,5 @@ func (codec) Marshal(v any) (mem.BufferSlice, error) { return mem.BufferSlice{v.
 
 // Unmarshal implements encoding.CodecV2.
 func (codec) Unmarshal(mem.BufferSlice, any) error {
-	return errors.New("grpcapi: messages are read by exchange.receive")
+	return errors.New("grpcapi: internal error: unexpected call of Unmarshal")
 }

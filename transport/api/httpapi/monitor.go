@@ -40,7 +40,7 @@ func recentOf(m Monitor) ([]byte, error) {
 	if m, ok := m.(interface{ Recent() ([]byte, error) }); ok {
 		return m.Recent()
 	}
-	return nil, problem(http.StatusNotFound, "no_route", "this monitor keeps no samples")
+	return nil, problem(http.StatusNotFound, "no_route", "this server keeps no recent metrics")
 }
 
 // report returns a handler that sends the result of a method of the monitor.

@@ -109,8 +109,8 @@ func (x *exchange) openSession() error {
 	case err != nil:
 		return err
 	case s.history == 0:
-		return problem(http.StatusNotImplemented, "no_sessions", "sessions are not possible while "+
-			"the cluster has no history, as under a leader of version 0.1")
+		return problem(http.StatusNotImplemented, "no_sessions", "sessions are not available yet; "+
+			"if the leader runs version 0.1, upgrade it")
 	case before != 0 && before != s.history:
 		return client.ErrRestored
 	}
@@ -228,7 +228,8 @@ func (x *exchange) isInHistory(ctx context.Context, s sessionName) (bool, error)
 	}
 	history := x.awaitHistory(ctx)
 	if history == 0 {
-		return false, fmt.Errorf("%w: the history is not known yet", client.ErrUnavailable)
+		return false, fmt.Errorf("%w: this node has not yet learned the cluster's identity",
+			client.ErrUnavailable)
 	}
 	return history == s.history, nil
 }

@@ -34,7 +34,7 @@ const (
 
 var (
 	errNoCluster = errors.New("the gateway reaches no node")
-	errGrace     = errors.New("grace period is over")
+	errGrace     = errors.New("the server is stopping and waits no longer for open requests")
 	errBacklog   = errors.New("client does not read its replies")
 	errCrowded   = fmt.Errorf("%w: large replies fill the connection", core.ErrBusy)
 )
