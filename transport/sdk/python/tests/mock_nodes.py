@@ -23,7 +23,8 @@ class Cluster:
         self.created: Dict[str, Tuple[str, str]] = {}  # the id and the key of each
         self.changes: List[Tuple[str, str, str, Any]] = []  # method, path, key and body
         self.lose: List[str] = []  # the methods of the next changes, whose answers get lost
-        # For each of the next batches: "lose" its answer, let its command "wait", or "answer".
+        # For each of the next batches: "lose" its answer, let its command "wait", decline its key
+        # for other "claims", or "answer".
         self.plan: List[str] = []
         self.stuck: Set[str] = set()  # their calls wait for released
         self.delay = 0.0  # the seconds that a batch takes
@@ -147,6 +148,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             return
         if step == "wait":
             line = {"call": 0, "error": "wait", "status": 422, "outcome": "refused", "waits": True}
+            return self.answer(200, line, kind="application/x-ndjson")
+        if step == "claims":
+            line = {"call": 0, "error": "key_reused", "status": 422, "outcome": "declined"}
             return self.answer(200, line, kind="application/x-ndjson")
         cluster.released.wait(cluster.delay)
         if machine in cluster.stuck:

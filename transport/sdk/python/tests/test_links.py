@@ -10,7 +10,7 @@ from unittest import mock
 import tidelock
 from mock_nodes import Cluster
 from support import PATIENCE, Case, eventually
-from tidelock import _lanes
+from tidelock import _heads, _lanes, _nodes
 
 MB = 1 << 20
 ATTEMPT = 2  # a node may be quiet for a second more
@@ -72,6 +72,28 @@ class Slow(Links):
         with self.assertRaisesRegex(tidelock.Refused, "unauthenticated"):
             self.gather(1, "x", token=token)
         self.assertEqual(token.call_count, 2)
+
+    def test_slow_rejections_do_not_extend_the_default_timeout(self) -> None:
+        self.cluster.accepts = lambda authorization: self.cluster.released.wait(0.3)
+        self.patch("tidelock._calls.OLD_TOKEN_SECONDS", 0)
+        token = mock.Mock(side_effect=(f"tl.ann.{i}" for i in range(10)))
+        client = self.connect(self.url, token=token, timeout=_nodes.DefaultTimeout(1))
+        self.assertRaises(tidelock.Refused, client.query, "get")
+        self.assertLessEqual(token.call_count, 4)
+
+
+class Answers(Links):
+    def test_a_key_with_other_claims_is_unknown_only_after_a_lost_answer(self) -> None:
+        client = self.connect(self.url, attempt=PATIENCE)
+        for plan, error in (["claims"], tidelock.Refused), (["lose", "claims"], tidelock.Unknown):
+            self.cluster.plan = plan
+            self.assertRaisesRegex(error, "key_reused", client.call, "put", key="k")
+
+    def test_a_proxy_may_repeat_the_header_that_ends_the_body(self) -> None:
+        for field, data in ((b"Content-Length: 1\r\n", b"x"),
+                            (b"Transfer-Encoding: chunked\r\n", b"1\r\nx\r\n0\r\n\r\n")):
+            body = _heads.Body(_heads.Response(b"HTTP/1.1 200 OK\r\n" + 2 * field))
+            self.assertEqual((body.add(data), body.has_ended), (b"x", True))
 
 
 class Connections(Links):

@@ -69,7 +69,7 @@ class Shared(Case):
 
     def test_each_user_gets_its_own_answer_or_error(self) -> None:
         self.start(URL, [TOKENS["ann"], TOKENS["bo"]])
-        tokens = [TOKENS["ann"], "tl.eve.1", TOKENS["bo"], 'a"b', None, TOKENS["ann"]]
+        tokens = [TOKENS["ann"], "tl.eve.1", TOKENS["bo"], 'tl.a"b.1', None, TOKENS["ann"]]
         ends = self.together(tokens, lambda i: self.client.query("user"))
         errors = [end for end in ends if isinstance(end, tidelock.Refused)]
         self.assertEqual([ends[0], ends[2], ends[5]], ["ann", "bo", "ann"])
@@ -79,7 +79,7 @@ class Shared(Case):
         self.assertNotIn(b"Authorization", head)
         self.assertEqual([json.loads(line).get("token") for line in body.splitlines()],
                          [TOKENS["ann"], None, None, "tl.eve.1", None, TOKENS["bo"], None,
-                          'a"b', None])
+                          'tl.a"b.1', None])
 
     def test_commands_are_applied_once_although_the_answer_is_lost(self) -> None:
         def lose(data: bytes, sock: socket.socket) -> bool:
@@ -134,6 +134,7 @@ class Shared(Case):
         self.start(open_url(), USERS[:1])
         self.together(USERS[:1] * 20, self.add)  # of a single token
         self.together(USERS, lambda i: self.client.query("describe", ["x" * (20 << 10)]))
+        self.together([f"for-a-proxy-{i}" for i in range(20)], lambda i: self.client.query("user"))
         connections = self.client._engine().nodes.current.connections
         connections.takes_batches = False  # as an older node
         self.together(USERS, lambda i: self.client.query("user"))

@@ -386,7 +386,8 @@ class Dispatcher:
     def _answer(self, flight: Flight, exchange: Exchange,
                 answers: List[Tuple[Attempt, Answer]]) -> None:
         with self._lock:
-            failed = [attempt for attempt, answer in answers if not outcomes.is_progress(answer)]
+            failed = [attempt for attempt, answer in answers
+                      if isinstance(answer, Problem) and not outcomes.is_progress(answer)]
             if len(failed) < len(answers):
                 self._lanes.note_answer(flight)
             extend_deadlines(failed, flight.answered_at)

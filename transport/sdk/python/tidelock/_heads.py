@@ -14,7 +14,7 @@ MAX_HEADS = 256  # that are remembered; within a second, those of a node differ 
 _GAP = re.compile(b"\n\r?\n")
 _STATUS = re.compile(r"HTTP/1\.([01]) +([1-9][0-9][0-9])(?:\s|$)")
 _FOLD = re.compile(r"\r?\n[ \t]+")
-_LENGTH = re.compile("[0-9]{1,18}")
+_LENGTH = re.compile(r"([0-9]{1,18})(?:, \1)*")  # a proxy may repeat the header
 _CHUNK = re.compile(rb"([0-9A-Fa-f]{1,15})[ \t]*(?:;.*)?")
 
 
@@ -37,12 +37,12 @@ class Response:
             fields[name] = f"{fields[name]}, {value}" if name in fields else value
         self.status = int(found[2])
         self.getheader: Callable[[str], Optional[str]] = fields.get  # takes lower-case names
-        self.is_chunked = fields.get("transfer-encoding", "").lower() == "chunked"
+        self.is_chunked = fields.get("transfer-encoding", "").lower().endswith("chunked")
         self.length: Optional[int] = None  # None: the last chunk or the connection ends the body
         if self.status in (204, 304):
             self.length, self.is_chunked = 0, False
-        elif not self.is_chunked and _LENGTH.fullmatch(fields.get("content-length", "")):
-            self.length = int(fields["content-length"])
+        elif not self.is_chunked and (size := _LENGTH.fullmatch(fields.get("content-length", ""))):
+            self.length = int(size[1])
         options = fields.get("connection", "").lower()
         self.stays_open = "keep-alive" in options if found[1] == "0" else "close" not in options
         is_ndjson = fields.get("content-type", "").startswith("application/x-ndjson")

@@ -49,7 +49,8 @@ class Attempt:
         self.is_sent = begun is not None
         # The start of its time behind other calls for which the deadline has not been extended.
         self.queued_at = time.monotonic()
-        self.size = call.size()
+        # At least the bytes of its line. JSON may escape each character of a key.
+        self.size = call.size + 2 * len(call.key) if call.key else call.size
 
 
 def _sharing_size(attempt: Attempt) -> int:
@@ -104,9 +105,11 @@ class Lane:
         size = 0
         most: float = 1 if self.is_single else MAX_BATCH_CALLS
         while self.queue:
-            size += _sharing_size(self.queue[0]) if self.is_shared else self.queue[0].size
-            most = min(most, self.queue[0].call.max_batch)
-            if len(taken) >= most or (taken and size > max_bytes):
+            attempt = self.queue[0]
+            size += _sharing_size(attempt) if self.is_shared else attempt.size
+            if attempt.call.max_batch < most:
+                most = attempt.call.max_batch
+            if taken and (len(taken) >= most or size > max_bytes):
                 break
             taken.append(self.queue.popleft())
         extend_deadlines(taken, self.answered_at)
@@ -323,12 +326,15 @@ class Lanes:
         return lane
 
     def _may_share(self, attempt: Attempt, node: Node, name: Hashable) -> bool:
-        """Reports whether an attempt may use the shared lane with a name."""
+        """Reports whether an attempt may use the shared lane with a name.
+
+        A token that names no user may be for a proxy, which looks for it in the header.
+        """
         call, token, lane = attempt.call, attempt.token, self._lanes.get(name)
         is_new = call.may_share and not call.ticket and not attempt.begun
         is_plain = call.kind in ("command", "query") and _sharing_size(attempt) <= MAX_SHARING_BYTES
         has_room = lane is None or lane.shares.get(token, 0) < MAX_SHARING_CALLS
-        return bool(token) and is_new and is_plain and has_room and node.may_share()
+        return token.is_named and is_new and is_plain and has_room and node.may_share()
 
     def _may_hold(self, lane: Lane) -> bool:
         return lane.waits and (lane.is_single or self._held < MAX_HELD)

@@ -115,7 +115,7 @@ Answer = Union[Result, Problem]
 
 def is_progress(answer: Answer) -> bool:
     """Reports whether an answer shows that the cluster gets calls done."""
-    return isinstance(answer, Result) or not answer.is_transient()
+    return isinstance(answer, Result) or not (answer.is_transient() or answer.status == 401)
 
 
 def _unanswered(is_sent: bool) -> Outcome:

@@ -7,9 +7,10 @@ Only code that runs in an event loop imports asyncio, so the program has loaded 
 """
 
 import collections
+import functools
 import socket
-from typing import (TYPE_CHECKING, Any, Awaitable, Coroutine, Deque, Optional, Protocol, TypeVar,
-                    cast)
+from typing import (TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, Deque, Optional, Protocol,
+                    TypeVar, cast)
 
 from ._foreign import Suppress
 from ._jobs import Latch, is_ready, seconds_until
@@ -70,8 +71,14 @@ class _ThreadSignal(Latch):
 
 
 def running_loop() -> "asyncio.AbstractEventLoop":
+    return _loop_getter()()
+
+
+@functools.lru_cache(None)
+def _loop_getter() -> Callable[[], "asyncio.AbstractEventLoop"]:
+    """Spares each call the statement import."""
     import asyncio
-    return asyncio.get_running_loop()
+    return asyncio.get_running_loop
 
 
 class Asyncio:

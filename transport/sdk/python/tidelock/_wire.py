@@ -65,11 +65,8 @@ class Call(Fate):
         self.is_local = self.locates or options.get("read") in ("stale", "bounded")
         self.history = machine.history_of(options["at_least"]) if "at_least" in options else None
         self._head = _opening(kind, checked_name(name))
+        self.size = len(self._head) + len(args) + LINE_BYTES  # of its line without a key, at most
         self.caller = Caller()
-
-    def size(self) -> int:
-        """Returns at least the bytes of its line. JSON may escape each character of a key."""
-        return len(self._head) + len(self.args) + 2 * len(self.key or "") + LINE_BYTES
 
     def wait(self) -> float:
         """Returns the seconds that are left of its wait."""
