@@ -1516,11 +1516,11 @@ function checkedSeconds(name, given) {
 
 // src/lanes.ts
 var MAX_BATCH_CALLS = 1024;
-var MAX_BATCH_LENGTH = 320 << 10;
 var EAGER_FLIGHTS = 2;
 var MAX_BATCH_FLIGHTS = 16;
 var FEW_WAITS = 64;
 var MERGE_FACTOR = 8;
+var MAX_BATCH_LENGTH = 320 << 10;
 var CALL_LENGTH = 100;
 var SLOW_SECONDS = 0.05;
 var Attempt = class {
@@ -1569,7 +1569,8 @@ function extendDeadline(attempt, { answeredAt }) {
   attempt.queuedAt = answeredAt;
 }
 var Batch = class {
-  constructor(most = MAX_BATCH_CALLS) {
+  constructor(maxLength, most = MAX_BATCH_CALLS) {
+    this.maxLength = maxLength;
     this.most = most;
     this.attempts = [];
     this.length = 0;
@@ -1581,7 +1582,8 @@ var Batch = class {
     const halvings = Math.max(0, call.timesEarly - 1);
     const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** halvings);
     const count2 = this.attempts.length;
-    if (count2 > 0 && (count2 >= most || this.length + length > MAX_BATCH_LENGTH))
+    const isFull = count2 >= most || this.length + length > this.maxLength;
+    if (count2 > 0 && isFull)
       return false;
     this.attempts.push(attempt);
     this.length += length;
@@ -1647,10 +1649,13 @@ var Queue = class extends Lane {
     return this.queue;
   }
   add(attempt) {
-    this.queue.push(attempt);
+    if (attempt.call.wasRejected)
+      this.queue.unshift(attempt);
+    else
+      this.queue.push(attempt);
   }
-  take() {
-    const batch = new Batch(this.isSingle ? 1 : MAX_BATCH_CALLS);
+  take(maxLength) {
+    const batch = new Batch(maxLength, this.isSingle ? 1 : MAX_BATCH_CALLS);
     let taken = 0;
     for (const attempt of this.queue) {
       if (!attempt.isAnswered && !batch.add(attempt))
@@ -1686,7 +1691,7 @@ var Waits = class extends Queue {
   take() {
     if (this.flights.size >= EAGER_FLIGHTS)
       this.merge();
-    return super.take();
+    return super.take(MAX_BATCH_LENGTH);
   }
   /** Ends small flights, and queues their attempts again. A wait changes nothing. */
   merge() {
@@ -1694,7 +1699,7 @@ var Waits = class extends Queue {
     for (const { flight, rest } of all.sort((a, b) => a.rest.length - b.rest.length)) {
       if (rest.length > Math.max(FEW_WAITS, MERGE_FACTOR * this.queue.length))
         return;
-      const batch = new Batch();
+      const batch = new Batch(MAX_BATCH_LENGTH);
       if (![...this.queue, ...rest].every((attempt) => batch.add(attempt)))
         return;
       this.queue = batch.attempts;
@@ -1745,8 +1750,8 @@ var Sequence = class extends Lane {
     }
     return super.hasSlot();
   }
-  take(sessionFor) {
-    const batch = new Batch();
+  take(maxLength, sessionFor) {
+    const batch = new Batch(maxLength);
     let before;
     let hasEarly = false;
     let session;
@@ -1915,8 +1920,9 @@ var Entrance = class {
   }
   /** Lets the commands go ahead that can wait no longer, each with the earlier ones of its user. */
   tick() {
-    [this.timer, this.tickAt] = [void 0, Infinity];
     const time = now();
+    const wasBlocked = time - this.tickAt > TICK_SECONDS;
+    [this.timer, this.tickAt] = [void 0, Infinity];
     const due = /* @__PURE__ */ new Map();
     const holding = [];
     let awaited = 0;
@@ -1938,7 +1944,10 @@ var Entrance = class {
       arrival.attempt.limit.extend(time - arrival.extendedTo);
       arrival.extendedTo = time;
       const wasSlow = arrival.time - arrival.attempt.limit.began > SLOW_TOKEN_SECONDS;
-      const end = this.holdEnd(arrival, wasSlow ? arrival.time : Math.min(since, arrival.time));
+      const held = this.holdEnd(arrival, wasSlow ? arrival.time : Math.min(since, arrival.time));
+      if (wasBlocked && held <= time)
+        arrival.graceEnd ?? (arrival.graceEnd = time + TICK_SECONDS);
+      const end = arrival.graceEnd ?? held;
       const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);
       if (end <= time || isInVain)
         due.set(arrival.user, number);
@@ -2301,8 +2310,7 @@ var Uploads = class {
    * Watches a request that may be slow, and whose node may be quiet for some seconds, until it is
    * removed. goOn is called whenever the request is most likely still on its way.
    */
-  add(length, seconds, goOn) {
-    const isLarge = length >= LARGE_LENGTH;
+  add(length, isLarge, seconds, goOn) {
     const isBehindOthers = length > 0 && this.areUnderWay;
     if (!isLarge && !isBehindOthers)
       return void 0;
@@ -2572,7 +2580,9 @@ var Node = class {
       clearTimeout(timer);
       timer = setTimeout(abort, delayOf(next));
     };
-    const upload = this.uploads.add(body?.length ?? 0, quiet, () => hear(quiet));
+    const length = body?.length ?? 0;
+    const isLarge = length >= LARGE_LENGTH && !request.isShared;
+    const upload = this.uploads.add(length, isLarge, quiet, () => hear(quiet));
     if (signal.aborted)
       abort();
     else
@@ -2805,7 +2815,10 @@ function headersFor(token, attempt, reading = {}) {
 
 // src/wire.ts
 var MANAGED = { PUT: "created", GET: "id", DELETE: "dropped" };
-var PASSING_STATUSES = [408, 421, 429, 502, 503, 504];
+function mayPass(status) {
+  const isOutage = status >= 500 && status !== 501;
+  return isOutage || [408, 421, 429].includes(status);
+}
 var Call = class {
   constructor(machine, kind, name, args, reading) {
     this.machine = machine;
@@ -2910,12 +2923,13 @@ var Exchange = class {
    * request concerns no user, so it becomes a problem with isOfSharing.
    */
   async batches(parts, deliver) {
-    const request = this.request("/batches", parts.map((part) => linesOf(part, true)).join("\n"));
+    const body = parts.map((part) => linesOf(part, true)).join("\n");
+    const request = { ...this.request("/batches", body), isShared: true };
     let [isRefused, isCrowded] = [false, false];
     const first = parts[0]?.calls[0];
     const got = await this.sendCalls(request, first, deliver, async (reply) => {
       const problem = await problemOf(reply);
-      isRefused = !PASSING_STATUSES.includes(reply.status);
+      isRefused = !mayPass(reply.status);
       isCrowded = reply.status === 429 || problem.error === "busy";
       return ofBatch(problem);
     });
@@ -2923,9 +2937,11 @@ var Exchange = class {
       isRefused = true;
     if (isRefused)
       this.node.markAlone();
-    if (!got || !(isRefused || isCrowded))
+    const mustGoAlone = isRefused || isCrowded;
+    if (!got || !mustGoAlone)
       return got;
-    return new Problem("no_answer", got.message, got.outcome).with({ isOfSharing: true });
+    const message = `a shared request was refused: ${got.error}`;
+    return new Problem("no_answer", message, got.outcome).with({ isOfSharing: true });
   }
   /** Sends lines of calls that are like one call. refuse reads a response that has no answers. */
   sendCalls(request, { history, isLocal }, deliver, refuse) {
@@ -3599,6 +3615,10 @@ var SendWindow = class {
     this.waiting = /* @__PURE__ */ new Set();
     this.answeredAt = 0;
   }
+  /** The most for one flight. A full flight has at least half as much, and so counts. */
+  get batchLength() {
+    return Math.min(Math.max(this.length, 2 * LARGE_LENGTH2), MAX_BATCH_LENGTH);
+  }
   /** Reports whether a flight may begin. If not, its lane waits. */
   admit(flight) {
     if (flight.length < LARGE_LENGTH2 || flight.lane.isWaiting)
@@ -3847,11 +3867,13 @@ var Dispatcher = class {
       }
       if (!lane.isWaiting && !this.slots.hasRoom(lane))
         return this.slots.enqueue(lane);
-      const flight = lane.take(this.owners.sessionFor);
+      const { isOnLink } = this.nodes.of(lane.machine);
+      const maxLength = isOnLink ? this.window.batchLength : MAX_BATCH_LENGTH;
+      const flight = lane.take(maxLength, this.owners.sessionFor);
       if (!flight)
         break;
       const node = this.nodeFor(flight.attempts[0].call, lane.machine);
-      if (node.isOnLink && !this.window.admit(flight))
+      if (isOnLink && !this.window.admit(flight))
         return lane.putBack(flight);
       void this.fly(this.tripFor(flight, node));
     }
@@ -3880,7 +3902,7 @@ var Dispatcher = class {
       if (!trip.hasRoom)
         break;
       due.delete(lane);
-      const flight = lane.hasSlot() && lane.take(this.owners.sessionFor);
+      const flight = lane.hasSlot() && lane.take(MAX_BATCH_LENGTH, this.owners.sessionFor);
       if (!flight)
         continue;
       this.slots.updateAnsweredAt(lane);
@@ -3938,7 +3960,8 @@ var Dispatcher = class {
     if (isStranded)
       problem = problem.with({ status: 0, lacksRoute: false });
     const isOfForm = problem.lacksRoute || problem.isOversize || problem.isOfSharing;
-    if (isStranded || isFaulty && !isOfForm) {
+    const blamesNode = isFaulty && !isOfForm;
+    if (isStranded || blamesNode) {
       this.nodes.leave(node, first.lane.machine, problem, attempts[0]?.call.isLocal);
     }
     for (const attempt of attempts) {
@@ -4477,7 +4500,7 @@ function single(fields, text, request) {
 // src/identities.ts
 var FRESH_SECONDS2 = 10;
 var MAX_ISSUERS = 256;
-var PASSING_STATUSES2 = [401, 408, 421, 429];
+var PASSING_STATUSES = [401, 408, 421, 429];
 var Identities = class {
   constructor(settings, nodes, machine, closed) {
     this.settings = settings;
@@ -4551,8 +4574,8 @@ async function namesIn(reply) {
   if (status !== 200 || !headers.get("Content-Type")?.includes("json")) {
     const problem = await problemOf(reply);
     const isOutage = status >= 500 && status !== 501;
-    const mayPass = isOutage || PASSING_STATUSES2.includes(status);
-    return mayPass || problem.wrongUrl !== void 0 ? problem : void 0;
+    const mayPass2 = isOutage || PASSING_STATUSES.includes(status);
+    return mayPass2 || problem.wrongUrl !== void 0 ? problem : void 0;
   }
   const { claims } = JSON.parse(await reply.text());
   if (!Array.isArray(claims))
@@ -5076,13 +5099,13 @@ var Feed = class {
     if (this.maySkip(problem))
       return void this.skipped++;
     this.skipped = 0;
-    let mayPass = problem.isTransient || problem.status >= 500;
+    let mayPass2 = problem.isTransient || problem.status >= 500;
     if (problem.wrongUrl !== void 0) {
       const hasOthers = !this.source.hub.areAllWrong(this.servedAt);
-      mayPass = hasOthers || mayPass && this.wasServed;
+      mayPass2 = hasOthers || mayPass2 && this.wasServed;
     }
     if (problem.status === 401 && typeof source === "function") {
-      mayPass = this.wasServed || !this.hasRenewed;
+      mayPass2 = this.wasServed || !this.hasRenewed;
       this.hasRenewed = true;
     }
     if (problem.status === 401)
@@ -5092,8 +5115,8 @@ var Feed = class {
       this.tokenSeconds = 0;
     this.isLockedOut = this.tokenSeconds >= this.source.tokens.patience;
     if (this.isLockedOut && !this.hasOnStatus)
-      mayPass = false;
-    if (!mayPass)
+      mayPass2 = false;
+    if (!mayPass2)
       return this.end({ error: new Refused(problem) });
     this.outage = new Refused(problem);
     this.announce();

@@ -2,7 +2,7 @@
 
 import { type Answer, Problem, isProgress, lost } from "./answers.js";
 import { Attempt, type Flight, type Lane, Road } from "./lanes.js";
-import { Queue, SLOW_SECONDS, Singles, Waits, extendDeadline } from "./lanes.js";
+import { MAX_BATCH_LENGTH, Queue, SLOW_SECONDS, Singles, Waits, extendDeadline } from "./lanes.js";
 import type { Limit } from "./limit.js";
 import type { Machine } from "./machines.js";
 import type { Node, Nodes } from "./nodes.js";
@@ -225,10 +225,12 @@ export class Dispatcher {
         return;
       }
       if (!lane.isWaiting && !this.slots.hasRoom(lane)) return this.slots.enqueue(lane);
-      const flight = lane.take(this.owners.sessionFor);
+      const { isOnLink } = this.nodes.of(lane.machine);
+      const maxLength = isOnLink ? this.window.batchLength : MAX_BATCH_LENGTH;
+      const flight = lane.take(maxLength, this.owners.sessionFor);
       if (!flight) break;
       const node = this.nodeFor((flight.attempts[0] as Attempt).call, lane.machine);
-      if (node.isOnLink && !this.window.admit(flight)) return lane.putBack(flight);
+      if (isOnLink && !this.window.admit(flight)) return lane.putBack(flight);
       void this.fly(this.tripFor(flight, node));
     }
     if (lane.timer !== undefined) clearTimeout(lane.timer);
@@ -252,7 +254,7 @@ export class Dispatcher {
     for (const lane of due) {
       if (!trip.hasRoom) break;
       due.delete(lane);
-      const flight = lane.hasSlot() && lane.take(this.owners.sessionFor);
+      const flight = lane.hasSlot() && lane.take(MAX_BATCH_LENGTH, this.owners.sessionFor);
       if (!flight) continue;
       this.slots.updateAnsweredAt(lane);
       if (isReady(flight)) trip.add(flight);
@@ -303,7 +305,8 @@ export class Dispatcher {
     const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
     if (isStranded) problem = problem.with({ status: 0, lacksRoute: false });
     const isOfForm = problem.lacksRoute || problem.isOversize || problem.isOfSharing;
-    if (isStranded || (isFaulty && !isOfForm)) {
+    const blamesNode = isFaulty && !isOfForm;
+    if (isStranded || blamesNode) {
       this.nodes.leave(node, first.lane.machine, problem, attempts[0]?.call.isLocal);
     }
     for (const attempt of attempts) {

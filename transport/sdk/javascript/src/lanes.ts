@@ -9,7 +9,6 @@ import type { Trip } from "./trips.js";
 import type { Call } from "./wire.js";
 
 const MAX_BATCH_CALLS = 1024;
-const MAX_BATCH_LENGTH = 320 << 10; // in UTF-8, less than the 1 MiB that nginx takes by default
 const EAGER_FLIGHTS = 2; // further calls wait for one of these, and so form a batch
 const MAX_BATCH_FLIGHTS = 16; // of a lane, so that its slow calls leave room for other lanes
 
@@ -17,6 +16,9 @@ const MAX_BATCH_FLIGHTS = 16; // of a lane, so that its slow calls leave room fo
 // MERGE_FACTOR times as many. So there are few requests, and a command is seldom sent again.
 const FEW_WAITS = 64;
 const MERGE_FACTOR = 8;
+
+/** In UTF-8, it is less than the 1 MiB that nginx takes by default. */
+export const MAX_BATCH_LENGTH = 320 << 10;
 
 /** The length of a line, beside its name, arguments and key. */
 export const CALL_LENGTH = 100;
@@ -86,7 +88,7 @@ export class Batch {
   readonly attempts: Attempt[] = [];
   private length = 0;
 
-  constructor(private most = MAX_BATCH_CALLS) {}
+  constructor(private readonly maxLength: number, private most = MAX_BATCH_CALLS) {}
 
   /** Adds an attempt if there is room for it. */
   add(attempt: Attempt): boolean {
@@ -97,7 +99,8 @@ export class Batch {
     const halvings = Math.max(0, call.timesEarly - 1);
     const most = Math.min(this.most, call.maxBatch, MAX_BATCH_CALLS / 2 ** halvings);
     const count = this.attempts.length;
-    if (count > 0 && (count >= most || this.length + length > MAX_BATCH_LENGTH)) return false;
+    const isFull = count >= most || this.length + length > this.maxLength;
+    if (count > 0 && isFull) return false;
     this.attempts.push(attempt);
     this.length += length;
     this.most = most;
@@ -152,7 +155,7 @@ export abstract class Lane {
   abstract add(attempt: Attempt): void;
 
   /** Returns the next flight, if one may begin. */
-  abstract take(sessionFor: SessionFor): Flight | undefined;
+  abstract take(maxLength: number, sessionFor: SessionFor): Flight | undefined;
 
   /** Undoes take. */
   putBack(flight: Flight): void {
@@ -184,11 +187,13 @@ export class Queue extends Lane {
   }
 
   add(attempt: Attempt): void {
-    this.queue.push(attempt);
+    // Rejected calls pass the SendWindow, so they must not gather at the end of the queue.
+    if (attempt.call.wasRejected) this.queue.unshift(attempt);
+    else this.queue.push(attempt);
   }
 
-  take(): Flight | undefined {
-    const batch = new Batch(this.isSingle ? 1 : MAX_BATCH_CALLS);
+  take(maxLength: number): Flight | undefined {
+    const batch = new Batch(maxLength, this.isSingle ? 1 : MAX_BATCH_CALLS);
     let taken = 0;
     for (const attempt of this.queue) {
       if (!attempt.isAnswered && !batch.add(attempt)) break;
@@ -232,7 +237,7 @@ export class Waits extends Queue {
 
   override take(): Flight | undefined {
     if (this.flights.size >= EAGER_FLIGHTS) this.merge();
-    return super.take();
+    return super.take(MAX_BATCH_LENGTH);
   }
 
   /** Ends small flights, and queues their attempts again. A wait changes nothing. */
@@ -240,7 +245,7 @@ export class Waits extends Queue {
     const all = [...this.flights].map((flight) => ({ flight, rest: flight.unanswered }));
     for (const { flight, rest } of all.sort((a, b) => a.rest.length - b.rest.length)) {
       if (rest.length > Math.max(FEW_WAITS, MERGE_FACTOR * this.queue.length)) return;
-      const batch = new Batch();
+      const batch = new Batch(MAX_BATCH_LENGTH);
       if (![...this.queue, ...rest].every((attempt) => batch.add(attempt))) return;
       this.queue = batch.attempts;
       for (const attempt of rest) [attempt.flight, attempt.queuedAt] = [undefined, now()];

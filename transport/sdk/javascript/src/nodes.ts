@@ -11,7 +11,7 @@ import { ofOwnFetch } from "./outcomes.js";
 import { delayOf, isUnreached, now, onAbort, randomId } from "./platform.js";
 import { SILENT_SECONDS, Search } from "./search.js";
 import { isFetched } from "./steering.js";
-import { Uploads } from "./uploads.js";
+import { LARGE_LENGTH, Uploads } from "./uploads.js";
 
 const OLD_SECONDS = 60; // after which a node without batches or order is asked for them again
 const RECHECK_SECONDS = 1; // between two probes of a node that is down
@@ -35,6 +35,8 @@ export interface Request {
   seconds: number;
   /** The time for the response to begin, if that is less. */
   firstSeconds?: number;
+  /** Many users wait for it, so it gets no further time for its upload. */
+  isShared?: boolean;
   /** Only a node of this history runs the request. */
   history?: string;
   /** See Outgoing. */
@@ -299,7 +301,9 @@ export class Node {
       clearTimeout(timer);
       timer = setTimeout(abort, delayOf(next));
     };
-    const upload = this.uploads.add(body?.length ?? 0, quiet, () => hear(quiet));
+    const length = body?.length ?? 0;
+    const isLarge = length >= LARGE_LENGTH && !request.isShared;
+    const upload = this.uploads.add(length, isLarge, quiet, () => hear(quiet));
     if (signal.aborted) abort(); // the caller's own fetch has run meanwhile
     else signal.addEventListener("abort", abort);
     try {

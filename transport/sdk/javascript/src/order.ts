@@ -57,8 +57,8 @@ export class Sequence extends Lane {
     return super.hasSlot();
   }
 
-  take(sessionFor: SessionFor): Flight | undefined {
-    const batch = new Batch();
+  take(maxLength: number, sessionFor: SessionFor): Flight | undefined {
+    const batch = new Batch(maxLength);
     let before: Call | undefined; // the last command that is on its way
     let hasEarly = false; // a command that is on its way has come too early before
     let session: Session | "new" | undefined; // of the tickets of the batch
@@ -101,6 +101,8 @@ interface Arrival {
   readonly time: number;
   /** The time up to which its deadline has been extended for the hold. */
   extendedTo: number;
+  /** The end of its hold, if that has come while the process was blocked. */
+  graceEnd?: number;
 }
 
 /** A command that has not been passed on. */
@@ -272,8 +274,9 @@ export class Entrance {
 
   /** Lets the commands go ahead that can wait no longer, each with the earlier ones of its user. */
   private tick(): void {
-    [this.timer, this.tickAt] = [undefined, Infinity];
     const time = now();
+    const wasBlocked = time - this.tickAt > TICK_SECONDS;
+    [this.timer, this.tickAt] = [undefined, Infinity];
     const due = new Map<string, number>(); // the number of each user's last such command
     const holding: Start[] = [];
     let awaited = 0; // the number of the last command so far whose token later ones wait for
@@ -294,7 +297,10 @@ export class Entrance {
       arrival.attempt.limit.extend(time - arrival.extendedTo);
       arrival.extendedTo = time;
       const wasSlow = arrival.time - arrival.attempt.limit.began > SLOW_TOKEN_SECONDS;
-      const end = this.holdEnd(arrival, wasSlow ? arrival.time : Math.min(since, arrival.time));
+      const held = this.holdEnd(arrival, wasSlow ? arrival.time : Math.min(since, arrival.time));
+      // The earlier token may have come meanwhile, with its callback queued behind this timer.
+      if (wasBlocked && held <= time) arrival.graceEnd ??= time + TICK_SECONDS;
+      const end = arrival.graceEnd ?? held;
       // Waiting saves no command that the user has already gone ahead of.
       const isInVain = awaited < (this.newest.get(arrival.user) ?? 0);
       if (end <= time || isInVain) due.set(arrival.user, number);

@@ -6,7 +6,7 @@
 
 import { now, sleep } from "./platform.js";
 
-const LARGE_LENGTH = 8 << 10; // a shorter body takes no time worth mentioning
+export const LARGE_LENGTH = 8 << 10; // a shorter body takes no time worth mentioning
 
 // The slowest link, in characters a second. It limits the wait for a request whose own connection
 // is lost, or which a balancer has passed to a dead node.
@@ -39,8 +39,7 @@ export class Uploads {
    * Watches a request that may be slow, and whose node may be quiet for some seconds, until it is
    * removed. goOn is called whenever the request is most likely still on its way.
    */
-  add(length: number, seconds: number, goOn: () => void): Upload | undefined {
-    const isLarge = length >= LARGE_LENGTH;
+  add(length: number, isLarge: boolean, seconds: number, goOn: () => void): Upload | undefined {
     const isBehindOthers = length > 0 && this.areUnderWay;
     if (!isLarge && !isBehindOthers) return undefined;
     const upload = { length: isLarge ? length : 0, began: now(), goOn };

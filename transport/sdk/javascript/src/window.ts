@@ -3,7 +3,7 @@
 // On a slow link, many requests would share the bandwidth, so that none had an answer before the
 // deadline. Those of one user would also overtake each other, and be declined.
 
-import type { Flight, Lane } from "./lanes.js";
+import { type Flight, type Lane, MAX_BATCH_LENGTH } from "./lanes.js";
 import { now } from "./platform.js";
 
 const LARGE_LENGTH = 32 << 10; // a shorter flight neither waits nor counts
@@ -19,6 +19,11 @@ export class SendWindow {
 
   /** pump is called for a waiting lane when there is room. */
   constructor(private readonly pump: (lane: Lane) => void) {}
+
+  /** The most for one flight. A full flight has at least half as much, and so counts. */
+  get batchLength(): number {
+    return Math.min(Math.max(this.length, 2 * LARGE_LENGTH), MAX_BATCH_LENGTH);
+  }
 
   /** Reports whether a flight may begin. If not, its lane waits. */
   admit(flight: Flight): boolean {

@@ -17,8 +17,11 @@ import { decode, quote } from "./values.js";
 // The member with the result, for each method of a request about a machine.
 const MANAGED: Record<string, string> = { PUT: "created", GET: "id", DELETE: "dropped" };
 
-// The statuses of a shared request that do not show that its address refuses such requests.
-const PASSING_STATUSES = [408, 421, 429, 502, 503, 504];
+/** Reports whether a status says nothing about the route of the request. */
+function mayPass(status: number): boolean {
+  const isOutage = status >= 500 && status !== 501;
+  return isOutage || [408, 421, 429].includes(status);
+}
 
 /** The calls of one token in a request. They agree in their session. */
 export interface Part {
@@ -169,19 +172,23 @@ export class Exchange {
    * request concerns no user, so it becomes a problem with isOfSharing.
    */
   async batches(parts: readonly Part[], deliver: Deliver): Promise<Problem | undefined> {
-    const request = this.request("/batches", parts.map((part) => linesOf(part, true)).join("\n"));
+    const body = parts.map((part) => linesOf(part, true)).join("\n");
+    const request = { ...this.request("/batches", body), isShared: true };
     let [isRefused, isCrowded] = [false, false];
     const first = parts[0]?.calls[0] as Call;
     const got = await this.sendCalls(request, first, deliver, async (reply) => {
       const problem = await problemOf(reply);
-      isRefused = !PASSING_STATUSES.includes(reply.status);
+      isRefused = !mayPass(reply.status);
       isCrowded = reply.status === 429 || problem.error === "busy"; // perhaps with strangers
       return ofBatch(problem);
     });
     if (got?.isRedirect) isRefused = true;
     if (isRefused) this.node.markAlone();
-    if (!got || !(isRefused || isCrowded)) return got;
-    return new Problem("no_answer", got.message, got.outcome).with({ isOfSharing: true });
+    const mustGoAlone = isRefused || isCrowded;
+    if (!got || !mustGoAlone) return got;
+    // The message of the refusal may quote the line of another user.
+    const message = `a shared request was refused: ${got.error}`;
+    return new Problem("no_answer", message, got.outcome).with({ isOfSharing: true });
   }
 
   /** Sends lines of calls that are like one call. refuse reads a response that has no answers. */

@@ -21,13 +21,13 @@ const never = () => new Promise(() => undefined);
  * Replaces the global fetch by an uplink that its requests share evenly. link.serve may answer a
  * request that has arrived in place of the cluster.
  */
-function slowLink(t) {
+function slowLink(t, rate = RATE) {
   const link = { cluster: new Cluster(), carried: 0, uploads: 0, serve: () => undefined };
   const carry = async ({ body = "", signal }) => {
     link.uploads++;
     for (let left = body.length; left > 0 && !signal.aborted; ) {
       await sleep(TICK);
-      const bytes = Math.min(left, (RATE * TICK) / link.uploads);
+      const bytes = Math.min(left, (rate * TICK) / link.uploads);
       [left, link.carried] = [left - bytes, link.carried + bytes];
     }
     link.uploads--;
@@ -122,6 +122,11 @@ for (const [name, start] of Object.entries(LOADS)) {
     assert.ok(seconds() > 160);
   }));
 }
+
+test("a bulk load finishes on a link that is too slow for a full batch", onMockClock(async (t) => {
+  const client = clientOf(slowLink(t, 8000));
+  await Promise.all(range(400).map(() => client.call("put", [text(1000)])));
+}));
 
 test("a token function whose tokens are all rejected ends the call", onMockClock(async (t) => {
   const link = slowLink(t);

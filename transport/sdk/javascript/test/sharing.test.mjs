@@ -210,3 +210,28 @@ test("the refusal of a shared request does not prove that a command is unapplied
   node.intercept = (_, pass) => (pass(), (node.isValid = () => false), page(403)());
   await Promise.all(range(2).map((i) => assert.rejects(node.as(i, "call", 1, { key: "k" }), { name: "Unknown" })));
 }));
+
+test("a proxy's 500 does not stop sharing", withUsers(8, async (node) => {
+  node.intercept = page(500);
+  for (const round of range(2)) await node.round(8, "call", round);
+  assert.equal(node.shared.length, 2);
+}));
+
+test("a lost request of many users is repeated after an attempt", withUsers(60, async (node) => {
+  const { fetch } = node;
+  const answersProbes = (url, init) => (init.body ? fetch.call(node, url, init) : refuse(400, "malformed"));
+  node.client = new Client("http://node.invalid", { token: () => user.getStore(), fetch: answersProbes });
+  await node.round(60, "query", 1);
+  node.intercept = ({ signal }) => new Promise((_, reject) => signal.addEventListener("abort", reject));
+  const began = seconds();
+  await node.round(60, "query", "x".repeat(250));
+  assert.ok(node.shared.length > 0 && seconds() - began < 7);
+}));
+
+test("a key with other claims is Unknown only after an attempt that may be applied", withUsers(8, async (node) => {
+  node.answer = () => ({ error: "key_reused", status: 422, outcome: "declined" });
+  node.intercept = () => Promise.reject(new Error("lost"));
+  const fails = (i, key, name) => assert.rejects(node.as(i, "call", 1, { key }), { name, code: "key_reused" });
+  await fails(0, "new", "Refused");
+  await Promise.all(range(2).map((i) => fails(i, "lost", "Unknown")));
+}));

@@ -7,7 +7,7 @@ import { createRequire } from "node:module";
 import test from "node:test";
 import { compileFunction } from "node:vm";
 import { Client } from "tidelock";
-import { onMockClock, seconds, sleep } from "./mock-clock.mjs";
+import { block, onMockClock, seconds, sleep } from "./mock-clock.mjs";
 import { Cluster } from "./mock-nodes.mjs";
 
 const range = (n) => Array.from({ length: n }, (_, i) => i);
@@ -426,3 +426,14 @@ for (const [name, fail] of [["throws", raise], ["never returns", never]]) {
     assert.deepEqual([state().value, state().error], [ann, undefined]);
   }));
 }
+
+test("a blocked process does not make a quick token too late", onMockClock(async () => {
+  const { client, node } = connect({ token });
+  const put = (given, value) => user.run(given, () => client.call("put", [value]));
+  await put("tl.bo.1", 0);
+  const calls = [put(() => sleep(0.15).then(() => "tl.ann.1"), 1), put("tl.ann.1", 2)];
+  await sleep(0.01);
+  block(2);
+  await Promise.all(calls);
+  assert.deepEqual(node.applied, [0, 1, 2]);
+}));

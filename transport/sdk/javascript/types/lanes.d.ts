@@ -4,6 +4,8 @@ import type { Machine } from "./machines.js";
 import type { Session } from "./sessions.js";
 import type { Trip } from "./trips.js";
 import type { Call } from "./wire.js";
+/** In UTF-8, it is less than the 1 MiB that nginx takes by default. */
+export declare const MAX_BATCH_LENGTH: number;
 /** The length of a line, beside its name, arguments and key. */
 export declare const CALL_LENGTH = 100;
 /** After this time, no call waits for a flight merely to form a batch. */
@@ -47,10 +49,11 @@ export declare class Flight {
 export declare function extendDeadline(attempt: Attempt, { answeredAt }: Lane | Flight): void;
 /** Collects the attempts for one flight. */
 export declare class Batch {
+    private readonly maxLength;
     private most;
     readonly attempts: Attempt[];
     private length;
-    constructor(most?: number);
+    constructor(maxLength: number, most?: number);
     /** Adds an attempt if there is room for it. */
     add(attempt: Attempt): boolean;
     flight(lane: Lane, after?: number): Flight | undefined;
@@ -89,7 +92,7 @@ export declare abstract class Lane {
     abstract get attempts(): Iterable<Attempt>;
     abstract add(attempt: Attempt): void;
     /** Returns the next flight, if one may begin. */
-    abstract take(sessionFor: SessionFor): Flight | undefined;
+    abstract take(maxLength: number, sessionFor: SessionFor): Flight | undefined;
     /** Undoes take. */
     putBack(flight: Flight): void;
     /** Reports whether a flight may begin now. That may change after SLOW_SECONDS. */
@@ -102,7 +105,7 @@ export declare class Queue extends Lane {
     get isEmpty(): boolean;
     get attempts(): Iterable<Attempt>;
     add(attempt: Attempt): void;
-    take(): Flight | undefined;
+    take(maxLength: number): Flight | undefined;
     putBack(flight: Flight): void;
 }
 /** Sends each call in a request of its own: to a node of version 0.5, or about a machine. */

@@ -21,6 +21,8 @@ export interface Request {
     seconds: number;
     /** The time for the response to begin, if that is less. */
     firstSeconds?: number;
+    /** Many users wait for it, so it gets no further time for its upload. */
+    isShared?: boolean;
     /** Only a node of this history runs the request. */
     history?: string;
     /** See Outgoing. */

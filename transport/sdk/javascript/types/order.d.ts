@@ -14,7 +14,7 @@ export declare class Sequence extends Lane {
     add(attempt: Attempt): void;
     remove(call: Call): void;
     hasSlot(): boolean;
-    take(sessionFor: SessionFor): Flight | undefined;
+    take(maxLength: number, sessionFor: SessionFor): Flight | undefined;
 }
 /** Notices whether the tokens of a client are of several users. A call without a token has none. */
 export declare class Senders {

@@ -1,3 +1,4 @@
+export declare const LARGE_LENGTH: number;
 /** A request that has no response yet. */
 interface Upload {
     /** It is 0 for a small request. */
@@ -19,7 +20,7 @@ export declare class Uploads {
      * Watches a request that may be slow, and whose node may be quiet for some seconds, until it is
      * removed. goOn is called whenever the request is most likely still on its way.
      */
-    add(length: number, seconds: number, goOn: () => void): Upload | undefined;
+    add(length: number, isLarge: boolean, seconds: number, goOn: () => void): Upload | undefined;
     remove(upload: Upload, isAnswered: boolean): void;
     private hear;
     /** Stops watching the requests that even the slowest link would have carried by now. */

@@ -1,4 +1,4 @@
-import type { Flight, Lane } from "./lanes.js";
+import { type Flight, type Lane } from "./lanes.js";
 export declare class SendWindow {
     private readonly pump;
     private length;
@@ -8,6 +8,8 @@ export declare class SendWindow {
     private answeredAt;
     /** pump is called for a waiting lane when there is room. */
     constructor(pump: (lane: Lane) => void);
+    /** The most for one flight. A full flight has at least half as much, and so counts. */
+    get batchLength(): number;
     /** Reports whether a flight may begin. If not, its lane waits. */
     admit(flight: Flight): boolean;
     /** Ends a flight. If it has had an answer, its time shows the speed of the link. */
