@@ -24,7 +24,8 @@ func TestRequestsHardlyAllocate(t *testing.T) {
 	n.start(t, native.Config{})
 	// The allocations are the value, the server's copy of the data, and those of the mock service;
 	// with a session, also the data with its header.
-	for most, config := range map[float64]client.Config{3: {NoSession: true}, 4: {}} {
+	jwt := &core.Credentials{Token: longToken(1)}
+	for most, config := range map[float64]client.Config{3: {NoSession: true}, 4: {Credentials: jwt}} {
 		config.Endpoints = []string{n.addr()}
 		c := openWithSessions(t, config)
 		ctx, r := context.Background(), put(strings.Repeat("v", 128))

@@ -72,7 +72,7 @@ type conn struct {
 	lanes        lanes
 	out          []byte
 	stale        bool
-	slots        map[*byte]uint16 // by the first byte of credentials, which never change; nil: none
+	slots        map[*byte][]byte // by the first byte of credentials, which never change; nil: none
 	abandoned    []uint64         // ids of dropped queries that were sent; the writer cancels them
 	taken        uint64
 	timer        *time.Timer // runs expire
@@ -163,7 +163,7 @@ func (c *conn) room() bool {
 // data in its processor's cache.
 func (c *conn) enqueue(x *exchange) {
 	c.flight.add(x)
-	c.appendFrame(x.request)
+	c.appendFrame(&x.request)
 }
 
 // fill puts waiting exchanges in flight, as far as there is room.
@@ -212,7 +212,7 @@ func (c *conn) removeDropped() {
 	clear(c.slots) // the frames that fill them may be among those removed
 	for id := c.taken + 1; id <= c.flight.last; id++ {
 		if x := c.flight.find(id); x != nil {
-			c.appendFrame(x.request)
+			c.appendFrame(&x.request)
 		}
 	}
 	c.fill()

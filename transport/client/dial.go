@@ -71,10 +71,7 @@ func dialOne(
 	}
 	c := newConn(link, address, welcome)
 	c.origin = originOf(welcome, origin)
-	c.longTokens = origin.LongTokens
-	if origin.Slots {
-		c.slots = map[*byte]uint16{}
-	}
+	c.adopt(origin)
 	return c, nil
 }
 

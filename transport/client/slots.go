@@ -6,27 +6,43 @@ import (
 )
 
 // appendFrame appends a request to out. It sends long credentials once, and then the number of
-// their slot. The caller holds mu.
-func (c *conn) appendFrame(r wire.Request) {
+// their slot. A status request has only one attempt, so it does not risk an empty slot. The caller
+// holds mu.
+func (c *conn) appendFrame(r *wire.Request) {
 	n := len(r.Credentials)
-	if c.slots == nil || n <= core.MaxCredentialLength || n > wire.MaxSlotBytes {
+	fitsSlot := n > core.MaxCredentialLength && n <= wire.MaxSlotBytes
+	if !fitsSlot || c.slots == nil || r.Op == wire.OpStatus {
 		c.out = r.AppendFrame(c.out)
 		return
 	}
-	key := &r.Credentials[0]
-	slot, isKnown := c.slots[key]
-	if !isKnown {
-		if len(c.slots) == wire.MaxSlots {
-			clear(c.slots)
-		}
-		slot = uint16(len(c.slots) + 1)
-		c.slots[key] = slot
-		remember := wire.Request{ID: uint64(slot), Op: wire.OpRemember, Credentials: r.Credentials}
-		c.out = remember.AppendFrame(c.out)
+	short := *r
+	short.Credentials = c.slotOf(r.Credentials)
+	c.out = short.AppendFrame(c.out)
+}
+
+// slotOf returns the encoded slot of credentials. If they have none, it appends the frame that
+// fills one.
+func (c *conn) slotOf(credentials []byte) []byte {
+	if slot, ok := c.slots[&credentials[0]]; ok {
+		return slot
 	}
-	var buf [2]byte
-	r.Credentials = wire.AppendSlot(buf[:0], slot)
-	c.out = r.AppendFrame(c.out)
+	if len(c.slots) == wire.MaxSlots {
+		clear(c.slots)
+	}
+	number := uint16(len(c.slots) + 1)
+	remember := wire.Request{ID: uint64(number), Op: wire.OpRemember, Credentials: credentials}
+	c.out = remember.AppendFrame(c.out)
+	slot := wire.AppendSlot(nil, number)
+	c.slots[&credentials[0]] = slot
+	return slot
+}
+
+// adopt records which forms of credentials the server takes.
+func (c *conn) adopt(o wire.Origin) {
+	c.longTokens = o.LongTokens
+	if o.Slots {
+		c.slots = map[*byte][]byte{}
+	}
 }
 
 // stopSlots makes all further requests carry their credentials.

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -54,11 +55,13 @@ func startUsers(t *testing.T, heldBytes int) users {
 	return u
 }
 
+func longToken(user int) string { return fmt.Sprint(user, ".", strings.Repeat("p", 1000), ".s") }
+
 // ask sends a query of a user, and checks whose token the node has seen. User 0 has none.
 func (u users) ask(ctx context.Context, t *testing.T, user int) {
 	r, token := get("x"), ""
 	if user > 0 {
-		token = fmt.Sprint(user, ".", strings.Repeat("p", 1000), ".s")
+		token = longToken(user)
 		r.Credentials = &core.Credentials{Token: token}
 	}
 	reply, err := u.Do(ctx, r)
@@ -76,17 +79,59 @@ func TestEachRequestHasItsOwnLongToken(t *testing.T) {
 		"more than slots":    {wire.MaxSlots + 100, 0, false},
 		"a node has no room": {200, 1 << 20, false},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			const rounds = 4
-			u := startUsers(t, k.heldBytes)
-			for i := range rounds * k.users {
-				u.ask(t.Context(), t, i%k.users)
-			}
-			if got := u.link.bytes.Load(); (got < int64(k.users)*1500) != k.isSentOnce {
-				t.Errorf("%s: %d bytes were sent", name, got)
-			}
-		})
+		for _, isView := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				const rounds = 4
+				u := startUsers(t, k.heldBytes)
+				if isView {
+					u.Client, _ = u.On(core.DefaultMachine)
+				}
+				for i := range rounds * k.users {
+					u.ask(t.Context(), t, i%k.users)
+				}
+				if got := u.link.bytes.Load(); (got < int64(k.users)*1500) != k.isSentOnce {
+					t.Errorf("%s, view %v: %d bytes were sent", name, isView, got)
+				}
+			})
+		}
 	}
+}
+
+// TestChannelsHaveSlotsOfTheirOwn lets clients with other users share one connection. The node has
+// room for the tokens of two clients at a time.
+func TestChannelsHaveSlotsOfTheirOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const pairs, each = 5, 20
+		parent := startUsers(t, 1<<20)
+		for range pairs {
+			a, b := parent, parent
+			a.Client, _ = parent.Share(client.Config{Endpoints: parent.Endpoints()})
+			b.Client, _ = parent.Share(client.Config{Endpoints: parent.Endpoints()})
+			for i := range 4 * each {
+				a.ask(t.Context(), t, 1+i%each)
+				b.ask(t.Context(), t, 100+i%each)
+			}
+			if err := errors.Join(a.Close(), b.Close()); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+		}
+		if got := parent.link.bytes.Load(); got > pairs*2*each*1500 {
+			t.Errorf("%d bytes were sent", got)
+		}
+	})
+}
+
+func TestStatusNeedsNoSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := startUsers(t, 1<<20)
+		for user := range 200 {
+			ctx := core.WithCredentials(t.Context(), &core.Credentials{Token: longToken(user)})
+			if _, err := u.Status(ctx, ""); err != nil {
+				t.Fatalf("user %d: %v", user, err)
+			}
+		}
+	})
 }
 
 // TestCancelledRequestTakesNoTokenAlong cancels the first request of a user before it is sent.

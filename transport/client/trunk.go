@@ -71,7 +71,8 @@ func (t *trunk) open(
 	c.trunk, c.progress, c.bound = t, &t.progress, make(chan error, 2)
 	c.onOrigin = func(o Origin) error { return onOrigin(c, o) }
 	c.onBound = func(o wire.Origin) error {
-		c.origin, c.longTokens = originOf(t.welcome, o), o.LongTokens
+		c.origin = originOf(t.welcome, o)
+		c.adopt(o)
 		return checkBinding(t.welcome, o, machine)
 	}
 	asked := time.Now()

@@ -82,7 +82,6 @@ type conn struct {
 	guarded []statusRequest
 	callers [2][len(sizeClasses)]caller // for commands and for queries
 	from    identity
-	slots   map[uint16]slot
 	status  func() *encodedStatus // shared by the status requests of a batch; nil: none yet
 
 	// Used by the writer only, after the handshake.
@@ -116,6 +115,8 @@ type conn struct {
 	arriving    int       // capacity of the buffer for requests; the reader reads it without mu
 	grewAt      time.Time // when arriving last changed
 	isPartial   bool      // the reader waits for the rest of a request
+
+	slots map[uint16]slot // only the reader changes it, and reads it without mu
 
 	users int               // how many have sent requests; the reader reads it without mu
 	first *core.Credentials // to whom held is charged
@@ -160,9 +161,6 @@ func (c *conn) serve() {
 	}
 	c.close(err)
 	c.resize(0, false)
-	for number := range c.slots {
-		c.forget(number)
-	}
 	if errors.Is(c.cause, wire.ErrMalformed) || errors.Is(c.cause, errBacklog) {
 		c.server.config.Logger.Warn("client dropped", "from", c.link.RemoteAddr(), "err", c.cause)
 	}
@@ -307,6 +305,9 @@ func (c *conn) closeLocked(cause error) {
 	if c.enterLocked(closed) {
 		c.cause, c.full, c.out, c.spare = cause, nil, nil, nil
 		c.pending, c.pendingRoom = 0, 0
+		for _, s := range c.slots {
+			c.server.slotBytes.Add(-s.bytes)
+		}
 		c.updateBudget()
 		if c.trunk == nil {
 			_ = c.link.SetDeadline(time.Unix(1, 0)) // not Close, which may block over TLS
@@ -409,7 +410,7 @@ func (c *conn) handle(r *wire.Request) error {
 	switch number, isInSlot := wire.DecodeSlot(r.Credentials); {
 	case r.Op == wire.OpCancel:
 		c.cancel(r.ID)
-	case r.Op == wire.OpRemember && !isInSlot:
+	case r.Op == wire.OpRemember:
 		return c.remember(r)
 	case isInSlot:
 		c.addFromSlot(r, number)

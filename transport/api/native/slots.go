@@ -17,34 +17,43 @@ const (
 // slot has credentials that a client has sent by wire.OpRemember.
 type slot struct {
 	credentials *core.Credentials
-	bytes       int64 // counted in Server.slotBytes
+	bytes       int64 // counted in Server.slotBytes until the conn is closed
 }
 
-// remember handles a wire.OpRemember.
+// remember handles a wire.OpRemember. An error ends the connection.
 func (c *conn) remember(r *wire.Request) error {
-	if r.ID > wire.MaxSlots || len(r.Credentials) > wire.MaxSlotBytes {
-		return fmt.Errorf("%w request: %d bytes for slot %d", wire.ErrMalformed, len(r.Credentials), r.ID)
+	_, isInSlot := wire.DecodeSlot(r.Credentials)
+	if n := len(r.Credentials); isInSlot || r.ID > wire.MaxSlots || n > wire.MaxSlotBytes {
+		return fmt.Errorf("%w request: %d bytes for slot %d", wire.ErrMalformed, n, r.ID)
 	}
-	if err := c.identify(r.Credentials); err != nil {
+	reader := c
+	if c.trunk != nil {
+		reader = c.trunk.conn
+	}
+	if err := reader.identify(r.Credentials); err != nil {
 		return err
 	}
-	c.forget(uint16(r.ID))
-	s := slot{c.from.credentials, int64(len(r.Credentials) + slotBytes)}
+	c.fillSlot(uint16(r.ID), slot{reader.from.credentials, int64(len(r.Credentials) + slotBytes)})
+	return nil
+}
+
+// fillSlot replaces the credentials in a slot, or empties the slot if the server has no room.
+func (c *conn) fillSlot(number uint16, s slot) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.phase == closed { // no request is submitted any more, and the slots no longer count
+		return
+	}
+	c.server.slotBytes.Add(-c.slots[number].bytes)
+	delete(c.slots, number)
 	if c.server.slotBytes.Add(s.bytes) > c.server.budget.Limit()/slotShare {
 		c.server.slotBytes.Add(-s.bytes)
-		return nil
+		return
 	}
 	if c.slots == nil {
 		c.slots = map[uint16]slot{}
 	}
-	c.slots[uint16(r.ID)] = s
-	return nil
-}
-
-// forget empties a slot.
-func (c *conn) forget(number uint16) {
-	c.server.slotBytes.Add(-c.slots[number].bytes)
-	delete(c.slots, number)
+	c.slots[number] = s
 }
 
 // addFromSlot is add for a request that has the credentials in a slot.

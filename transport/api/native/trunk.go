@@ -115,6 +115,10 @@ func (t *trunk) handle(r *wire.Request) error {
 		if t.selected != nil {
 			t.selected.cancel(r.ID)
 		}
+	case wire.OpRemember:
+		if t.selected != nil {
+			return t.selected.remember(r)
+		}
 	default:
 		return t.addToSelected(r)
 	}
@@ -123,16 +127,22 @@ func (t *trunk) handle(r *wire.Request) error {
 
 // addToSelected adds a request to the batch of the selected channel.
 func (t *trunk) addToSelected(r *wire.Request) error {
-	if err := t.identify(r.Credentials); err != nil {
-		return err
+	number, isInSlot := wire.DecodeSlot(r.Credentials)
+	if !isInSlot {
+		if err := t.identify(r.Credentials); err != nil {
+			return err
+		}
 	}
 	c := t.feed()
 	if c == nil {
 		return nil
 	}
-	if t.window--; t.window < 0 {
+	switch t.window--; {
+	case t.window < 0:
 		c.refuse(r.ID, errWindow)
-	} else {
+	case isInSlot:
+		c.addFromSlot(r, number)
+	default:
 		c.from.credentials = t.from.credentials
 		c.add(r)
 	}
