@@ -77,7 +77,11 @@ func (list *batchList) submit(requests []core.Request) {
 
 // answerAll writes the answers as they come, until all calls have one or the client has left.
 func (list *batchList) answerAll() error {
-	timer := time.NewTimer(time.Until(list.deadline))
+	first := time.Until(list.deadline)
+	if list.isShared {
+		first = min(first, strangerTime)
+	}
+	timer := time.NewTimer(first)
 	defer timer.Stop()
 	isLingering := false // the timer is set for the answers that wait, not for the deadline
 	for left := len(list.lines); ; {
@@ -87,7 +91,7 @@ func (list *batchList) answerAll() error {
 			isLingering = false
 			list.answerLarge()
 			list.answers.flush()
-			list.releaseAnswered()
+			list.chargeWaiting()
 			if now.Before(list.deadline) {
 				timer.Reset(time.Until(list.deadline))
 			} else {
@@ -96,15 +100,17 @@ func (list *batchList) answerAll() error {
 		case <-list.ctx.Done():
 			return list.answers.abort()
 		}
-		left -= list.answerSome()
-		isWaiting := list.answers.isWaiting() || len(list.large) > 0
+		n := list.answerSome()
+		left -= n
+		mayMoveCharges := list.isShared && n > 0
+		needsTimer := mayMoveCharges || list.answers.isWaiting()
 		switch {
 		case left == 0:
 			list.answerLarge()
 			return list.answers.finish()
 		case list.answers.hasFailed:
 			return nil
-		case !isLingering && isWaiting:
+		case !isLingering && needsTimer:
 			isLingering = true
 			timer.Reset(lingerTime)
 		}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -250,6 +251,29 @@ func TestAnsweredBatchCountsOnlyWhileItsUserKeepsTheRequestOpen(t *testing.T) {
 			if got != want {
 				t.Errorf("while %s waits, bo gets %s, want %s", waiter, got, want)
 			}
+		})
+	}
+}
+
+func TestRestOfASharedRequestCountsForTheUserWhoKeepsItOpen(t *testing.T) {
+	const limit = 4 << 20
+	for name, rest := range map[string][]string{
+		"answered calls": append([]string{token("bo")}, slices.Repeat([]string{getA}, 100)...),
+		"empty batches":  slices.Repeat([]string{token("bo")}, 100),
+	} {
+		budget := core.NewBudget(limit)
+		withBudget(t, budget, func(b batcher) {
+			body := strings.Join(append(rest, token("ann"), `{"await":"take","wait":"1m"}`), "\n")
+			var requests sync.WaitGroup
+			for range 40 {
+				requests.Go(func() { askWith(b.t, b.client, "POST", b.root+"/batches", body) })
+				<-time.After(time.Second)
+			}
+			const share, oneRequest = limit / 16 * 9, 128 << 10
+			if used := budget.Used(); used < limit/2 || used > share+oneRequest {
+				t.Errorf("%s: %d bytes are in use, want about %d", name, used, share)
+			}
+			requests.Wait()
 		})
 	}
 }

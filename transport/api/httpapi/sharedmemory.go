@@ -2,12 +2,17 @@ package httpapi
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// The memory of a shared request counts for no user, like that of a stranger. The part of a batch
-// counts for the user of its token, from before its calls start until that user has all answers.
+// The memory of a shared request first counts for no user, like that of a stranger. The part of a
+// batch counts for the user of its token, from before its calls start until that user has all
+// answers. If the request lasts, the rest counts for a user whose call keeps it open.
+
+// strangerTime is the longest time from the start of the calls until chargeWaiting.
+const strangerTime = 100 * time.Millisecond
 
 // batchBytes is the memory for a batch of a shared request, beside its lines: a stack while it
 // waits for the cluster, and then the first bytes of its two holds, which a Hold does not count.
@@ -49,12 +54,15 @@ func (b *batch) takeLines() error {
 	return nil
 }
 
-// releaseAnswered stops charging the users whose calls are all answered. Their lines
-// remain in memory, and count for the request again.
-func (list *batchList) releaseAnswered() {
+// chargeWaiting stops charging the users whose calls are all answered. Their lines remain in
+// memory, and count with the rest of the request for the first user who still waits.
+func (list *batchList) chargeWaiting() {
 	waiting := map[string]bool{}
 	for i := range list.shared {
 		if b := &list.shared[i]; b.answered < len(b.lines) {
+			if len(waiting) == 0 {
+				_ = list.hold.ChargeTo(b.head.client) // only further bytes are refused
+			}
 			waiting[b.owner()] = true
 		}
 	}
