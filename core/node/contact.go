@@ -83,7 +83,8 @@ func (h *Handler) greet() {
 
 // mayVote reports whether a member of the default group votes in it, or may in another group.
 func (h *Handler) mayVote(m *core.MemberStatus) bool {
-	return m.Role == "voter" || m.Outgoing || m.Role == "learner" && len(h.machines) > 1
+	mayVoteElsewhere := m.Role == "learner" && len(h.machines) > 1
+	return m.Role == "voter" || m.Outgoing || mayVoteElsewhere
 }
 
 // recordContacts records the senders of messages. It drops InstallSnapshot messages of peers: the

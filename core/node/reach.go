@@ -45,7 +45,8 @@ type reach struct {
 // updateReach publishes whom the node has heard, if that may have changed.
 func (h *Handler) updateReach() {
 	r, limit := &h.reach, core.Instant(h.config.CutOffAfter)
-	if limit == 0 || !r.isDue && h.now-r.updated < reachPause {
+	isCurrent := !r.isDue && h.now-r.updated < reachPause
+	if limit == 0 || isCurrent {
 		return
 	}
 	if r.updated == 0 || h.now-r.updated > limit/4 {

@@ -153,7 +153,10 @@ func (s *Sender) Do(
 	isNew := true
 	for pause := cmp.Or(retry.FirstPause, firstPause); ; pause = min(2*pause, most) {
 		reply, err := s.attempt(t, to, r)
-		if err == nil || isNew && retry.givesUp(err) {
+		if err == nil {
+			return reply, nil
+		}
+		if isNew && retry.givesUp(err) {
 			return reply, err
 		}
 		isNew = false

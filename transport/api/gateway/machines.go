@@ -212,7 +212,8 @@ func (m *machine) idle() time.Duration { return time.Since(time.Unix(0, m.used.L
 func (m *machine) Submit(requests []core.Request) {
 	m.touch()
 	last := m.round.Load()
-	if m.isInDoubt(last) || m.isOld(last) && m.needsView(requests) {
+	needsNewerView := m.isOld(last) && m.needsView(requests)
+	if needsNewerView || m.isInDoubt(last) {
 		m.demandPoll()
 	}
 	m.service.Submit(requests)

@@ -14,7 +14,7 @@ func Claim(c net.Conn, from *core.Credentials) {
 	}
 }
 
-// Share is Claim for a connection that carries the calls of several users, and is that of none.
+// Share is Claim for a connection that carries the calls of several users, and belongs to none.
 func Share(c net.Conn) {
 	if plain, ok := plainOf(c).(interface{ Share() }); ok {
 		plain.Share()
