@@ -16,6 +16,7 @@ type machines struct {
 	directory func() *directory.Directory
 	holding   func() directory.Holding
 	meters    sync.Map // core.GroupID to *scripting.Meter
+	timelines sync.Map // core.GroupID to *timeline
 
 	mu       sync.RWMutex
 	requests map[core.GroupID]*requestCounts
@@ -30,14 +31,17 @@ func (m *Monitor) AttachMachines(d func() *directory.Directory, holding func() d
 	m.registry.MustRegister(collectFunc(m.machines.collect))
 }
 
-// MeterMachine counts what the commands of a replica use, until it is called again for the group.
-// It is called before the machine applies any, and with nil when the replica is deleted.
+// MeterMachine counts what the commands of a replica use, and times its writes, until it is called
+// again for the group. It is called before the machine applies any, and with nil when the replica
+// is deleted.
 func (m *Monitor) MeterMachine(g core.GroupID, machine *scripting.Machine) {
 	if machine == nil {
 		m.machines.meters.Delete(g)
+		m.machines.timelines.Delete(g)
 		m.functions.remove(g)
 	} else {
 		m.machines.meters.Store(g, machine.Meter())
+		m.machines.timelines.Store(g, newTimeline(keptNamedBatches))
 		m.functions.add(g, machine.Recorder())
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -94,4 +95,19 @@ func TestCountersOfDeletedMachinesAreFreedWithoutScrapes(t *testing.T) {
 	if counts := m.machines.counts(); len(counts) > 20 || counts[3990][0].Load() != 1 {
 		t.Errorf("got %d counters for 10 machines", len(counts))
 	}
+}
+
+func TestStagesOfNamedMachinesAreMeasured(t *testing.T) {
+	m := newMonitor(t, Config{})
+	m.stages.register(m.histogram("write_stage_duration_seconds"))
+	withMachines(t, m, 1)
+	m.Passed(10, node.StageDiskWait, 5, 7, 1e9)
+	m.Passed(core.DefaultGroup, node.StageDiskWait, 5, 7, 2e9) // the same indexes
+	m.Passed(10, node.StageDisk, 5, 7, 4e9)
+	m.Passed(10, node.StageCommit, 5, 7, 6e9)
+	m.MeterMachine(10, nil)
+	m.Passed(10, node.StageApplyWait, 5, 7, 7e9)
+	const name = "write_stage_duration_seconds_"
+	wantMetrics(t, m, name+`sum{stage="disk"} 3`, name+`sum{stage="commit"} 2`,
+		name+`count{stage="apply_wait"} 0`)
 }

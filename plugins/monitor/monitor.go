@@ -46,7 +46,8 @@ type Monitor struct {
 	sampled  *prometheus.Registry // for Recent: without the metrics of other machines
 	clock    core.Clock
 	kinds    [len(kindNames)]kindMetrics
-	timeline *timeline
+	stages   stageDurations
+	timeline *timeline  // of the default machine
 	tracer   *tracer    // nil: no traces
 	node     *collector // nil: a gateway
 	recent   recent
@@ -61,8 +62,9 @@ func New(c Config) (*Monitor, error) {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	m := &Monitor{
-		config: c, registry: prometheus.NewRegistry(), clock: node.NewClock(), timeline: &timeline{},
-		recent: recent{indexes: map[string]int{}}, sampled: prometheus.NewRegistry(),
+		config: c, registry: prometheus.NewRegistry(), clock: node.NewClock(),
+		timeline: newTimeline(keptBatches),
+		recent:   recent{indexes: map[string]int{}}, sampled: prometheus.NewRegistry(),
 		machines: machines{requests: map[core.GroupID]*requestCounts{}},
 	}
 	m.register(collectors.NewGoCollector(),
@@ -106,7 +108,7 @@ func (m *Monitor) Attach(n *node.Node, machine core.StateMachine, status func() 
 	}
 	m.onScrape(m.node.collect)
 	m.registry.MustRegister(collectFunc(func(s scrape) { m.functions.collect(s, m.machines.nameOf) }))
-	m.timeline.register(m.histogram("write_stage_duration_seconds"))
+	m.stages.register(m.histogram("write_stage_duration_seconds"))
 }
 
 // CountConnections implements plugins.Monitor. Clients are served from then on, so it also begins

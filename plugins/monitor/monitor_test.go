@@ -190,7 +190,7 @@ func TestNodeHasAllMetrics(t *testing.T) {
 
 func TestStageIsMeasuredForTheFirstEntryOfABatch(t *testing.T) {
 	m := newMonitor(t, Config{})
-	m.timeline.register(m.histogram("write_stage_duration_seconds"))
+	m.stages.register(m.histogram("write_stage_duration_seconds"))
 	pass := func(s node.Stage, lo, hi core.Index, second core.Instant) {
 		m.Passed(core.DefaultGroup, s, lo, hi, second*1e9)
 	}

@@ -190,7 +190,7 @@ func (c *sample) finish(m *Monitor, r *core.Reply) {
 	k.outcomes[outcomeOf(r)].Inc()
 	if isAppended {
 		if appended, ok := m.timeline.end(node.StageQueue, r.Index); ok {
-			m.timeline.observe(node.StageQueue, c.began, appended)
+			m.stages.observe(node.StageQueue, c.began, appended)
 		}
 	}
 }
