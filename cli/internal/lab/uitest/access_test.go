@@ -71,7 +71,8 @@ func TestSignIn(t *testing.T) {
 	b.view("events")
 	b.see("#event-state", "^live")
 	b.press("#account", "\r")
-	b.see("#verdict, #sign-in h2", "^Not signed in.*Sign in$")
+	b.see("#sign-in h2", "^Sign in$")
+	b.await(verdict, "^Not signed in")
 
 	b.do(chromedp.Navigate("http://" + c.gateway("--tls.ca", "certs/ca.pem") + "/ui"))
 	b.press("#sign-in [name=user]", "root\t"+password+"\r")

@@ -18,7 +18,6 @@ import (
 
 // thousand returns an answer of GET /v1/machines with 1,000 tenants.
 func thousand() any {
-	type object = map[string]any
 	var all []object
 	for i := range 1001 {
 		version, hash := 3, "8f1d8e827bae"
@@ -45,7 +44,6 @@ func thousand() any {
 
 // heldOnMany returns an answer of GET /v1/cluster/nodes with a finding for each of 600 machines.
 func heldOnMany() any {
-	type object = map[string]any
 	var findings []object
 	for i := range 600 {
 		name := fmt.Sprint("tenant-", i+1)
@@ -87,7 +85,7 @@ func TestPageCopesWithAThousandMachines(t *testing.T) {
 	b.do(chromedp.Navigate(proxy.URL + "/ui"))
 	b.see("#fleet-summary", "^1,001 machines · 489 MiB · 990 on shop v3 · 11 on shop v2$")
 	b.see("#findings h3", `(?i)^(machine \S+ the script has 1 held timer ){3}597 more findings`)
-	b.see("#machine-rows tr:nth-child(2)", "^tenant-1 failing timers_held shop v3 ")
+	b.see("#machine-rows tr:nth-child(2)", "^tenant-1 failing shop v3 ")
 	b.look("fleet")
 	useTable(b)
 
@@ -121,10 +119,10 @@ func useTable(b *browser) {
 	b.see(names, "^default tenant-1 tenant-2 .* tenant-19$")
 	b.press("#fleet-next", "\r")
 	b.see(names+", #fleet-range", "^tenant-20 .* tenant-39 21–40 of 1,001$")
-	sortBy(5)
+	sortBy(4)
 	b.see(names, "^tenant-1000 tenant-999 ")
 	b.see(`[aria-sort="descending"]`, "^Size")
-	sortBy(5)
+	sortBy(4)
 	b.see(names, "^default tenant-1 ")
 	sortBy(2)
 	b.see(names, "^tenant-640 tenant-1 .* tenant-19$")
@@ -137,5 +135,6 @@ func useTable(b *browser) {
 	b.see("#fleet-summary, "+names, "^No machine matches.$")
 	b.press("#fleet-script", "A")
 	b.press("#fleet-name", strings.Repeat("\b", len("tenant-1*")))
-	b.see("#machine-rows", "^tenant-703 degraded .* 703 KiB of 1 MiB .* node 5: no answer node 2$")
+	b.see("#machine-rows", "^tenant-703 degraded .* 703 KiB of 1 MiB .* node 5 node 2$")
+	b.see("#machine-rows s", "^node 5$")
 }

@@ -62,7 +62,7 @@ func TestPageShowsAFunctionThatCrashes(t *testing.T) {
 	leader := b.see("#totals", `Leader (node \d) May fail 0 of 1`)
 	b.see("#verdict", "^Healthy, with warnings machine shop: 1 voter")
 	b.see("#machine-rows tr:last-child .badge.bad", "^failing$")
-	b.see("#machine-rows tr:last-child .problems", "^function_crashes$")
+	b.await(`document.querySelector("#machine-rows tr:last-child [title]").title`, "keeps failing")
 	b.see("#nodes h3", "(?i)^"+leader+"$")
 	b.see("#findings", "the command refund keeps failing with script errors")
 	b.see("#machine-charts h3", "^Calls Failures Time in the machine$")
@@ -78,6 +78,6 @@ func TestPageShowsAFunctionThatCrashes(t *testing.T) {
 	b.press("#function-rows tr:last-child a", "\r")
 	b.see("#line-rows td:nth-child(2)", "^(refund ?){5}$")
 	b.press("#chooser", "d")
-	b.see("#totals", "May fail . of 3")
+	b.await(totals, "May fail . of 3")
 	b.see("#function-state", "^No function was called yet")
 }

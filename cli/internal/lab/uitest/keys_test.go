@@ -47,7 +47,7 @@ func editing(c *cluster, b *browser) {
 	b.see("#key-rows", "^pool")
 	b.press("#key-rows button", "\r")
 	b.see("#entry-formatted pre", `^{ "size": 9007199254740993, "idle": \[ 1, 2 \] }$`)
-	b.explain(c, "#entry", `^tidelock client log explain \d+$`, "command put_all(")
+	b.explain(c, "#entry", `^tidelock log explain \d+$`, "command put_all(")
 	b.look("entry")
 	c.run("client", "put", "app/db/pool", "theirs")
 	b.press("#entry textarea", "mine")

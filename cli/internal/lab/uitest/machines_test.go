@@ -30,8 +30,8 @@ func TestPageShowsTheChosenMachine(t *testing.T) {
 
 	c.write("notes.lua", notes)
 	c.run("client", "machine", "create", "notes", "--script", "notes.lua")
-	b.see("#machine-rows", `^default ready – kv v\d+ \w{12} \d+ B node 1 node 2 node 3 node \d `+
-		`notes ready – notes v1 .* node \d$`)
+	b.see("#machine-rows", `^default ready kv v\d+ \w{12} \d+ B node 1, node 2, node 3 node \d `+
+		`notes ready notes v1 .* node \d$`)
 	b.see("header label", "^Machine default notes$")
 	b.look("machines")
 	b.press("#machine-rows tr:last-child button", "\r")
@@ -78,13 +78,13 @@ func TestOnlyAMachineWithoutProblemsIsGreen(t *testing.T) {
 	t.Cleanup(proxy.Close)
 	b := newBrowser(t)
 	b.do(chromedp.Navigate(proxy.URL + "/ui"))
-	const states, green = "#machine-rows td:nth-child(-n + 3)", "#machine-rows .good, #health.good"
-	b.see(states, "^default ready – empty ready – filled full machine_full$")
+	const states, green = "#machine-rows td:nth-child(-n + 2)", "#machine-rows .good, #health.good"
+	b.see(states, "^default ready empty ready filled full$")
 	b.see(green, "^ready ready$")
 	b.look("full")
 
 	failing.Store("/v1/cluster/nodes")
-	b.see(states, "^default not checked – empty not checked – filled not checked –$")
+	b.see(states, "^default not checked empty not checked filled not checked$")
 	b.see("#machines-state", "502")
 	failing.Store("/v1/machines")
 	b.see("#machine-sheet.outdated", "^Machine")
@@ -92,6 +92,10 @@ func TestOnlyAMachineWithoutProblemsIsGreen(t *testing.T) {
 
 	failing.Store("")
 	c.kill[3]()
-	b.see(states, "^default degraded .*empty degraded .*filled full ")
+	b.see(states, "^default degraded empty degraded filled full$")
 	b.see(green+", #machines-state, .outdated", "^$")
+
+	b.view("members")
+	failing.Store("/v1/cluster/nodes")
+	b.see("#member-state", "502")
 }

@@ -11,11 +11,11 @@ func members(c *cluster, b *browser) {
 	b.view("members")
 	b.look("members")
 	next := 2
-	if b.see("#totals", `Leader node (\d)`) == "2" {
+	if b.await(totals, `Leader node (\d)`) == "2" {
 		next = 3
 	}
 	b.change(button("Make leader", next), fmt.Sprint("hands over to node ", next))
-	b.see("#totals", fmt.Sprint("Leader node ", next))
+	b.await(totals, fmt.Sprint("Leader node ", next))
 	b.change(button("Resync", 1), "Node 1 discards its state")
 
 	const weaker = "Voters 3 2 Majority 2 2 Answering 3 2 May fail 1 0"
@@ -27,9 +27,9 @@ func members(c *cluster, b *browser) {
 		b.t.Errorf("the plan has changed the members:\n%s", got)
 	}
 	b.change(button("Demote", 1), weaker)
-	b.see("#totals", "May fail 0 of 2")
+	b.await(totals, "May fail 0 of 2")
 	b.change(button("Promote", 1), "Nothing has changed yet")
-	b.see("#totals", "May fail 1 of 3")
+	b.await(totals, "May fail 1 of 3")
 
 	port := freePorts()
 	id := port - 8100 // so its default port for clients is one of this test

@@ -11,6 +11,12 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
+// The texts of the banner, also while another view is shown.
+const (
+	verdict = `document.querySelector("#verdict").textContent`
+	totals  = `[...document.querySelectorAll("#totals :is(dt, dd)")].map((e) => e.innerText).join(" ")`
+)
+
 // TestPage uses the page of node 1. Each step continues where the one before has ended.
 func TestPage(t *testing.T) {
 	c := newCluster(t)
@@ -135,6 +141,7 @@ func scriptPushed(c *cluster, b *browser) {
 	b.view("script")
 	b.see("#timer-state, #timer-rows", `^2 timers .* in \d+ h greet \["you",0\] .*\["7",0\]$`)
 	b.see("#files", `^kv version 5, .* kv.lua -- The next version`)
+	b.see("#files .lua-keyword", "function .* end")
 	b.look("script")
 	b.view("keys")
 	b.see("#browse", `greeted \(2\)`)
@@ -152,7 +159,9 @@ func failures(c *cluster, b *browser) {
 	b.view("overview")
 	c.kill[3]()
 	b.t.Log("one node down:", b.see("#health", "^Degraded.*2 answer.*May fail 0 of 3"))
-	b.see("#findings", "(?i)node 3 is down.*start node 3.*tidelock client cluster ")
+	b.see("#findings h3", "(?i)^node 3 ")
+	b.press("#findings summary", "\r")
+	b.see("#findings", "(?i)down Seen .* Next .*start.*tidelock cluster ")
 	b.see("[data-role=unreachable] h3", "^Node 3$")
 	b.do(chromedp.Evaluate[chromedp.Void]("document.activeElement.blur()"))
 	b.look("down")
@@ -168,11 +177,11 @@ func failures(c *cluster, b *browser) {
 	b.view("events")
 
 	c.kill[1]()
-	b.see("#verdict", "^No connection.*this is the state at")
+	b.await(verdict, "^No connection.*this is the state at")
 	for id := range c.ports {
 		c.start(id)
 	}
-	b.see("#verdict", "^Healthy")
+	b.await(verdict, "^Healthy")
 	c.run("client", "call", "greet", "again", "1")
 	b.see("#event-rows", `greeted "again".*greeted "all"`)
 }
@@ -209,6 +218,7 @@ func gateway(c *cluster, b *browser) {
 	for _, kill := range c.kill {
 		kill()
 	}
+	b.view("overview")
 	b.t.Log("gateway without nodes:",
 		b.see("#verdict", "^(?:No status|Unavailable (?:no node|none of the answering nodes)).*"))
 }

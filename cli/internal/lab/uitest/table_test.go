@@ -95,7 +95,7 @@ func declaredColumns(c *cluster, b *browser) {
 	b.press("#key-rows td:last-child button", "\r")
 	b.see("#row-fields", `^Key 1 Within lines status open placed 2030-01-01 02:00:00 \+01:00 `+
 		`1893459600000 .* note null to {.*} to.arrived 2030-01-02 02:00:00 \+01:00 refunded missing `)
-	b.explain(c, "#row", "^tidelock client log explain "+entry+"$", "command fill(1, 3)")
+	b.explain(c, "#row", "^tidelock log explain "+entry+"$", "command fill(1, 3)")
 	b.look("typed-row")
 	b.press("#row-close", "\r")
 }
@@ -112,7 +112,7 @@ func origins(c *cluster, b *browser) {
 	}
 	for i, key := range keys {
 		b.open("words&row=" + url.QueryEscape(key))
-		b.explain(c, "#row", "^tidelock client log explain --collection words --key[ =][ -~]+$",
+		b.explain(c, "#row", "^tidelock log explain --collection words --key[ =][ -~]+$",
 			fmt.Sprintf(", %d)\n", 100+i))
 	}
 	c.run("client", "call", "line", "1", "tea")

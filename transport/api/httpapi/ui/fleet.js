@@ -3,7 +3,7 @@
 // and it has elements for one page of rows only.
 
 import { byId, h, update } from "./dom.js";
-import { badge, bytes, count, integer } from "./format.js";
+import { advice, badge, bytes, count, integer } from "./format.js";
 import { STATES, judge } from "./states.js";
 
 /** @typedef {import("./states.js").Judged} Machine */
@@ -21,7 +21,6 @@ const natural = new Intl.Collator("en", { numeric: true }).compare;
 const COLUMNS = [
   { title: "Machine", compare: () => 0 },
   { title: "State", compare: (a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state) },
-  { title: "Problems", compare: (a, b) => b.problems.length - a.problems.length },
   { title: "Version", compare: (a, b) => natural(a.script ?? "", b.script ?? "") },
   { title: "Size", compare: (a, b) => (b.size ?? 0) - (a.size ?? 0), isNumber: true },
   { title: "Replicas", compare: (a, b) => natural(a.replicas.join(), b.replicas.join()) },
@@ -172,14 +171,14 @@ function row(m) {
   const size = m.size || m.max_size ? bytes(m.size ?? 0) : "–";
   return h("tr", {},
     h("td", {}, h("button", { class: "link", onclick: () => onChosen(m.name) }, m.name)),
-    h("td", {}, h("div", {}, badge(m.tone, m.state))),
-    h("td", {}, h("div", { class: "problems" }, m.problems.length === 0 ? "–" : m.problems.map((f) =>
-      [h("span", { title: f.text }, badge(f.severity === "error" ? "bad" : "warn", f.cause)), " "]))),
+    h("td", { title: m.problems.map((f) => advice(f.text)).join("\n") },
+      h("div", {}, badge(m.tone, m.state))),
     h("td", {}, h("div", {}, m.script_hash
       ? [`${m.script_name} v${m.script_version} `, h("code", { class: "muted" }, m.script_hash)]
       : m.script ?? "–")),
     h("td", { class: "number" }, m.max_size ? `${size} of ${bytes(m.max_size)}` : size),
-    h("td", {}, h("div", {}, m.replicas.map((id) =>
-      [m.silent?.includes(id) ? badge("bad", `node ${id}: no answer`) : badge("", `node ${id}`), " "]))),
+    h("td", {}, h("div", {}, m.replicas.map((id, i) => [
+      i > 0 && ", ", m.silent?.includes(id) ? h("s", { title: "no answer" }, `node ${id}`) : `node ${id}`,
+    ]))),
     h("td", {}, m.leader ? `node ${m.leader}` : "–"));
 }

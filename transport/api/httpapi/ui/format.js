@@ -9,7 +9,7 @@ const whole = new Intl.NumberFormat("en");
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 
 export const integer = (n) => whole.format(n);
-export const rate = (perSecond) => `${short.format(Math.round(perSecond * 10) / 10)}/s`;
+export const rate = (n) => `${short.format(n < 10 ? Number(n.toPrecision(2)) : n)}/s`;
 export const count = (n, one, many) => `${integer(n)} ${n === 1 ? one : many}`;
 
 export function bytes(n) {
@@ -23,7 +23,7 @@ export function duration(seconds) {
   if (seconds >= 2 * 3600) return `${integer(Math.round(seconds / 3600))} h`;
   if (seconds >= 120) return `${integer(Math.round(seconds / 60))} min`;
   if (seconds >= 0.9995) return `${short.format(seconds)} s`;
-  return `${short.format(Math.round(seconds * 1e5) / 100)} ms`;
+  return `${short.format(seconds * 1000)} ms`;
 }
 
 export const badge = (tone, text) => h("span", { class: `badge ${tone}` }, text);
@@ -35,7 +35,8 @@ export const facts = (values) =>
 
 // advice names the commands in a text of a node by tidelock, the only program that every user has.
 export const advice = (text) =>
-  text.replace(/(?<![\w/.=:@-])raft-(client(?= [a-z])|node(?= --id ))/g, "tidelock $1");
+  text.replace(/(?<![\w/.=:@-])raft-client(?= [a-z])/g, "tidelock")
+    .replace(/(?<![\w/.=:@-])raft-node(?= --[a-z]| init\b)/g, "tidelock node");
 
 // failure shows an ApiError.
 export function failure(error) {

@@ -1,5 +1,5 @@
-// Reads the machines of a cluster that has several, and lets the user choose the one that the banner
-// and the views show. The address of the page names it: /ui?machine=NAME.
+// Reads the machines of a cluster that has several, and lets the user choose the one that the views
+// show. The address of the page names it: /ui?machine=NAME.
 
 import { ask, session } from "./api.js";
 import { byId, h, update } from "./dom.js";

@@ -48,15 +48,13 @@ function machineChosen() {
   navigate();
 }
 
-const askCluster = () => Promise.all([ask("/v1/cluster/nodes"), ask("/v1/cluster/status")]);
-
 // refreshCluster shows the health of the chosen machine. The members are always the cluster's.
 async function refreshCluster() {
   if (performance.now() - healthAt < machines.healthPause()) return;
   healthAt = performance.now();
   const { machine: name } = session;
   try {
-    const ofCluster = (!name || current === members) && askCluster().then(showMembers);
+    const ofCluster = (!name || current === members) && refreshMembers();
     const ofMachine = name && Promise.all([
       ask(`/v1/cluster/nodes?${new URLSearchParams({ machine: name })}`), askOwn("/status"),
     ]);
@@ -67,9 +65,16 @@ async function refreshCluster() {
   }
 }
 
-function showMembers([cluster, status]) {
-  members.show(cluster, status.node, status.groups?.find((g) => g.group === 1)?.members ?? []);
-  return [cluster, status];
+// refreshMembers shows the members, and returns the health and the status of the cluster.
+async function refreshMembers() {
+  try {
+    const answers = await Promise.all([ask("/v1/cluster/nodes"), ask("/v1/cluster/status")]);
+    members.show(...answers);
+    return answers;
+  } catch (error) {
+    members.showError(error);
+    throw error;
+  }
 }
 
 // poll calls refresh again and again while the page is visible. Calls do not overlap.

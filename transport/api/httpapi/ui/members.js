@@ -1,11 +1,16 @@
 // Lists the members, and what can be done with each.
 
 import { byId, h, onSubmit, update } from "./dom.js";
+import { failure } from "./format.js";
 import { roleBadge } from "./overview.js";
 import { propose } from "./plan.js";
 
-// show shows the members with their rows of /v1/cluster/nodes. self has served the page.
-export function show(cluster, self, members) {
+// show shows the members in the answers of /v1/cluster/nodes and /v1/cluster/status.
+export function show(cluster, { node: self, groups, discovery }) {
+  const members = groups?.find((g) => g.group === 1)?.members ?? [];
+  byId("by-id").hidden = Boolean(discovery);
+  byId("discovered").hidden = !discovery;
+  update(byId("member-state"));
   update(byId("member-rows"), members.map((member) => {
     const node = cluster.nodes.find((n) => n.node === member.id);
     return h("tr", {},
@@ -14,6 +19,10 @@ export function show(cluster, self, members) {
       h("td", {}, h("code", {}, member.addr)),
       h("td", {}, h("div", { class: "row end" }, actions(member, cluster.leader, self))));
   }));
+}
+
+export function showError(error) {
+  update(byId("member-state"), failure(error));
 }
 
 // actions returns all buttons, and hides those that do not apply. So the one with the focus keeps

@@ -13,7 +13,7 @@ import { integer } from "./format.js";
  * @param {boolean} [hasInner] other rows are within the row
  */
 export function originOf(collection, { key, owner, changed }, hasInner) {
-  const words = ["tidelock client log explain",
+  const words = ["tidelock log explain",
     changed || flag("collection", shellWord(collection)),
     !changed && owner !== undefined && flag("owner", keyWord(owner)),
     !changed && key !== undefined && flag("key", keyWord(key)),

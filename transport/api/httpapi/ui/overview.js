@@ -1,13 +1,12 @@
-// Shows the health of the chosen machine, the findings of cluster why, a card for each of its nodes,
-// and the storage of this one. The default machine stands for the cluster.
+// Shows the health of the chosen machine, a card for each of its nodes, the findings of cluster why,
+// and the storage of this node. The default machine stands for the cluster. The nodes come before the
+// findings, and their cards do not grow, so that no problem pushes a node off the first screen.
 
 import { session } from "./api.js";
 import { byId, h, update } from "./dom.js";
+import * as findings from "./findings.js";
 import { advice, badge, bytes, count, duration, facts, failure, integer } from "./format.js";
 import { chartsOf, readStats } from "./functions.js";
-
-const MAX_UNFOLDED = 3; // findings about machines, of one cause and severity
-const MAX_NAMED = 5; // machines of the others
 
 let shownAt; // the time of the last answer
 
@@ -32,7 +31,7 @@ export function show(cluster, status) {
     "May fail": cluster.leader && cluster.spare >= 0 ? `${cluster.spare} of ${cluster.voters}` : "–",
     Committed: integer(cluster.commit_index),
   }));
-  update(byId("findings"), [...findingCards(cluster.findings), ...notChecked(cluster)]);
+  findings.show(cluster.findings, cluster.unchecked);
   update(byId("nodes"), cluster.nodes.map((node) => nodeCard(node, status.node)));
   update(byId("storage"), storage(status));
   update(byId("route-port"), routePort(status));
@@ -52,54 +51,18 @@ export function showError(error) {
   else showVerdict("bad", error.status ? "No status" : "No connection", advice(error.message) + age);
 }
 
-function verdictOf({ healthy, spare, findings, unchecked }) {
-  if (findings.some((f) => f.cause === (session.machine ? "machine_no_quorum" : "no_quorum"))) return ["bad", "No majority"];
+function verdictOf({ healthy, spare, findings: all, unchecked }) {
+  if (all.some((f) => f.cause === (session.machine ? "machine_no_quorum" : "no_quorum"))) return ["bad", "No majority"];
   if (spare < 0) return ["bad", "Unavailable"];
   if (!healthy) return ["warn", "Degraded"];
-  if (unchecked && findings.length === 0) return ["good", "Healthy, as far as checked"];
-  return findings.length > 0 ? ["warn", "Healthy, with warnings"] : ["good", "Healthy"];
+  if (unchecked && all.length === 0) return ["good", "Healthy, as far as checked"];
+  return all.length > 0 ? ["warn", "Healthy, with warnings"] : ["good", "Healthy"];
 }
 
 function showVerdict(tone, title, text) {
   document.title = `${title} · Tidelock`;
   byId("health").className = `card ${tone}`;
   update(byId("verdict"), h("strong", {}, title), h("p", {}, text));
-}
-
-// findingCards returns a card for each finding, but one for the rest if many machines have the same cause.
-function findingCards(all) {
-  const kinds = new Map();
-  for (const [i, f] of all.entries()) {
-    const key = f.machines ? `${f.severity} ${f.cause}` : i;
-    if (!kinds.has(key)) kinds.set(key, []);
-    kinds.get(key).push(f);
-  }
-  return [...kinds.values()].flatMap((same) => {
-    if (same.length <= MAX_UNFOLDED + 1) return same;
-    const rest = same.slice(MAX_UNFOLDED);
-    const names = [...new Set(rest.flatMap((f) => f.machines))];
-    return [...same.slice(0, MAX_UNFOLDED), {
-      ...rest[0], text: `${integer(rest.length)} more findings of this cause`,
-      evidence: [`on ${names.slice(0, MAX_NAMED).join(", ")}${names.length > MAX_NAMED ? ", …" : ""}`],
-      next: ["choose a machine to see its own"],
-    }];
-  }).map(finding);
-}
-
-function finding({ severity, cause, text, evidence, next }) {
-  const list = (lines) => h("ul", {}, lines.map((line) => h("li", {}, advice(line))));
-  return h("article", { class: "card finding" },
-    h("div", { class: "row" },
-      h("h3", { class: "grow" }, advice(text)),
-      badge(severity === "error" ? "bad" : "warn", `${severity}: ${cause}`)),
-    h("dl", {}, facts({ Seen: list(evidence), Next: list(next) })));
-}
-
-// notChecked returns a card for the files that the findings do not cover, or none.
-function notChecked({ unchecked }) {
-  if (!unchecked) return [];
-  return [h("article", { class: "card finding" },
-    h("h3", {}, "Not checked"), h("ul", {}, unchecked.map((what) => h("li", {}, advice(what)))))];
 }
 
 // answers reports whether a row of /v1/cluster/nodes is from the status of the node.
@@ -112,13 +75,14 @@ export function roleBadge(node) {
 
 function nodeCard(node, self) {
   const about = [node.endpoint, node.member, self && node.node === self && "this node"];
+  const clipped = (text, kind) => h("p", { class: `muted ${kind}`, title: text }, text);
   return h("article", { class: "card node", "data-role": node.role },
     h("div", { class: "row" },
       h("h3", { class: "grow" }, `Node ${node.node || "?"}`),
-      node.problems.map((cause) => badge("warn", cause)),
+      node.problems?.length > 0 && h("span", { class: "badge warn", title: node.problems.join(", ") }, node.problems[0]),
       roleBadge(node)),
-    h("p", { class: "muted" }, about.filter(Boolean).join(" · ")),
-    answers(node) ? progress(node) : h("p", { class: "muted" }, node.error));
+    clipped(about.filter(Boolean).join(" · "), "one-line"),
+    answers(node) ? progress(node) : clipped(advice(node.error ?? ""), "two-lines"));
 }
 
 function progress(node) {
@@ -167,6 +131,6 @@ function storage({ node, disk, backup, time_ns: now }) {
           Size: size(backup.bytes), Every: duration(backup.every_ms / 1000),
         })))
       : card("Backups", badge("", "not scheduled"),
-        h("p", { class: "muted" }, "This node makes none by itself; see --backup.")),
+        h("p", { class: "muted" }, "This node runs without ", h("code", {}, "--backup"), ".")),
   ];
 }

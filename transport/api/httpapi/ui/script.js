@@ -3,8 +3,9 @@
 import { askOwn } from "./api.js";
 import { byId, h, update } from "./dom.js";
 import { count, duration, failure, integer, json } from "./format.js";
+import { highlight } from "./lua.js";
 
-let shown; // the info of /openapi.json and the time when the source was last read
+let shown; // the info of /openapi.json, which source is shown, and when it was last read
 
 // The source is large, so it is read again only if the version has changed, and after this time.
 const SOURCE_MS = 15_000;
@@ -26,7 +27,7 @@ async function showTimers() {
     const { value } = await askOwn("/v1/timers");
     const more = value.count > value.timers.length && `; the next ${value.timers.length} are shown`;
     update(byId("timer-state"), count(value.count, "timer", "timers"), more,
-      value.held_count > 0 && `; ${value.held_count} held (see tidelock client timers list)`);
+      value.held_count > 0 && `; ${value.held_count} held (see tidelock timers list)`);
     update(byId("timer-rows"), (value.skipped ?? []).map(skippedRow), (value.held ?? []).map(heldRow),
       value.timers.map(timerRow));
   } catch (error) {
@@ -71,7 +72,9 @@ async function showSource() {
     showRoutes(described["x-routes"]);
     if (shown?.version === version && performance.now() - shown.at < SOURCE_MS) return;
     const { value } = await askOwn("/v1/script");
-    shown = { version, at: performance.now() };
+    const isSame = shown?.index === value.index && shown.hash === value.hash;
+    shown = { version, index: value.index, hash: value.hash, at: performance.now() };
+    if (isSame) return;
     update(byId("files"),
       h("p", { class: "muted" }, `${value.name} version ${value.version}, in version ${value.language} `,
         `of the language, since index ${integer(value.index)} · sha256:${value.hash.slice(0, 12)}`),
@@ -83,8 +86,9 @@ async function showSource() {
 }
 
 function file({ name, text }) {
-  const lines = typeof text === "string" ? text.trimEnd().split("\n") : [JSON.stringify(text)];
+  const source = typeof text === "string" ? text.trimEnd() : JSON.stringify(text);
+  const lines = name.endsWith(".lua") ? highlight(source) : source.split("\n");
   return h("article", { class: "card stack" },
     h("h3", {}, h("code", {}, name)),
-    h("pre", { class: "listing", tabindex: 0 }, lines.map((line) => h("span", {}, `${line}\n`))));
+    h("pre", { class: "listing", tabindex: 0 }, lines.map((line) => h("span", {}, line, "\n"))));
 }

@@ -18,7 +18,7 @@
  */
 
 /**
- * @typedef {{ cause: string, severity: string, text: string, machines?: string[] }} Finding
+ * @typedef {import("./findings.js").Finding} Finding
  * @typedef {{ node: number, role: string, member?: string }} Member
  * @typedef {{ findings: Finding[], nodes: Member[] }} Health the answer of GET /v1/cluster/nodes
  * @typedef {Listed & { tone: string, problems: Finding[] }} Judged
@@ -26,8 +26,8 @@
 
 // The states with their tones, the worst first.
 const TONES = new Map([
-  ["no leader", "bad"], ["full", "bad"], ["failing", "bad"], ["degraded", "warn"], ["not checked", ""],
-  ["creating", "accent"], ["moving", "accent"], ["ready", "good"],
+  ["no leader", "bad"], ["full", "bad"], ["failing", "bad"], ["degraded", "warn"], ["warning", "warn"],
+  ["not checked", ""], ["creating", "accent"], ["moving", "accent"], ["ready", "good"],
 ]);
 export const STATES = [...TONES.keys()];
 
@@ -36,7 +36,7 @@ const FULL = ["machine_full", "no_memory", "no_room"];
 const FAILING = ["function_crashes", "conversion_stopped", "calls_fail", "calls_held", "timers_held"];
 
 /**
- * judge gives each machine its state and its findings. Only a machine without findings is green.
+ * judge gives each machine its state and its findings. Only a machine without problems is green.
  * @param {Listed[]} machines
  * @param {Health} [health]
  * @returns {Judged[]}
@@ -49,20 +49,23 @@ export function judge(machines, health) {
     const m = listed.name === "default" ? { ...listed, silent: silentVoters?.map((n) => n.node) ?? [] } : listed;
     const problems = findings.get(m.name) ?? [];
     const state = stateOf(m, problems, isChecked);
-    const hasWarnings = state === "ready" && problems.length > 0;
-    return { ...m, state, problems, tone: hasWarnings ? "warn" : TONES.get(state) ?? "" };
+    return { ...m, state, problems, tone: TONES.get(state) ?? "" };
   });
 }
 
 /**
- * byMachine returns one finding of each cause for each machine. The default machine stands for the
- * cluster, so it gets the findings that name no machine.
+ * byMachine returns one finding of each cause for each machine. The default machine gets the findings
+ * that name no machine. A warning about the cluster, or one that follows from another finding, says
+ * nothing of a machine's state.
  * @param {Finding[]} findings
  */
 function byMachine(findings) {
   /** @type {Map<string, Finding[]>} */
   const all = new Map();
   for (const f of findings) {
+    const decidesState = f.severity === "error" || [...FULL, ...FAILING].includes(f.cause);
+    const isOfMachines = f.machines && !f.follows;
+    if (!decidesState && !isOfMachines) continue;
     for (const name of f.machines ?? ["default"]) {
       const known = all.get(name) ?? [];
       if (!known.some(({ cause }) => cause === f.cause)) all.set(name, [...known, f]);
@@ -83,5 +86,6 @@ function stateOf({ state, leader, moving, silent }, problems, isChecked) {
   if (problems.some((f) => FAILING.includes(f.cause))) return "failing";
   if (moving) return "moving";
   if (silent?.length || problems.some((f) => f.severity === "error")) return "degraded";
+  if (problems.length > 0) return "warning";
   return isChecked ? "ready" : "not checked";
 }

@@ -1,4 +1,4 @@
-// Lists the users with their roles, tokens and quotas. raft-client user changes them.
+// Lists the users with their roles, tokens and quotas. tidelock user changes them.
 
 import { ask } from "./api.js";
 import { byId, h, update } from "./dom.js";
@@ -12,7 +12,7 @@ export async function refresh() {
     update(byId("user-state"), status.access
       ? [badge("good", "on"), " Access control checks every request."]
       : [badge("warn", "off"), " Everybody who reaches a node may do everything, until ",
-        h("code", {}, "tidelock client access enable"), "."]);
+        h("code", {}, "tidelock access enable"), "."]);
     update(byId("user-rows"), users.map(row));
   } catch (error) {
     update(byId("user-state"), failure(error));
