@@ -96,7 +96,7 @@ func run(ctx context.Context, o Options, flags []string) error {
 				e.findMoved(dir, o.Stores)
 			}
 			f := badDirectory(id, dir, err, e)
-			v.FitToDiscovery(&f)
+			v.Finish(&f)
 			r.Findings = append([]diagnose.Finding{f}, r.Findings...)
 		}
 	}

@@ -153,9 +153,9 @@ func (v *View) dirOf(id core.NodeID) (dir string) {
 	return dir
 }
 
-// FitToDiscovery rewrites the remedies of a finding for nodes with discovery, which are always
-// started by the same command. Findings has done so for its own.
-func (v *View) FitToDiscovery(f *Finding) {
+// fitToDiscovery rewrites the remedies of a finding for nodes with discovery, which are always
+// started by the same command.
+func (v *View) fitToDiscovery(f *Finding) {
 	remedies := f.Remedies
 	f.Remedies, f.Next = []Remedy{}, []string{}
 	for _, r := range remedies {

@@ -1,7 +1,6 @@
 package diagnose
 
 import (
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -89,10 +88,19 @@ var causeDiskLow = declareCause(cause{
 	meaning: "A disk has little free space, or few free inodes.",
 })
 
+// lacksSpace reports whether the disk of a node that answers is full, or almost full.
+func (r *Replica) lacksSpace() bool {
+	d := r.Node.Status.Disk
+	if d == nil {
+		return false
+	}
+	isLow := d.SizeBytes > 0 && (isLowOnBytes(d) || isLowOnInodes(d))
+	return isLow || d.State == core.DiskFull
+}
+
 func diskLow(v *View, r *Replica) *Finding {
 	d := r.Node.Status.Disk
-	if d == nil || d.SizeBytes == 0 || d.State == core.DiskFull ||
-		!isLowOnBytes(d) && !isLowOnInodes(d) {
+	if !r.lacksSpace() || d.State == core.DiskFull {
 		return nil
 	}
 	state := "is almost full"
@@ -129,7 +137,7 @@ func noSnapshots(v *View, r *Replica) *Finding {
 		time.Unix(0, s.Since).UTC().Format(time.RFC3339), s.Error)
 	d := r.Node.Status.Disk
 	f.sawFree(d)
-	if d != nil && (isLowOnInodes(d) || strings.Contains(s.Error, "no space left")) {
+	if r.lacksSpace() {
 		f.explainDisk(r.ID, d)
 	}
 	f.advise(look("df -h").at(r.ID), look("df -i").at(r.ID),

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,13 @@ type Finding struct {
 
 	Machines []string `json:"machines,omitempty"` // affected machines but the default, ascending
 	Remedies []Remedy `json:"remedies"`           // the best first
+	Guide    string   `json:"guide"`              // the page of the manual with the rarer cases
+
+	// Follows is the cause of the finding from which this one only follows, or empty. That finding
+	// is the nearest earlier one that follows from none.
+	Follows string `json:"follows,omitempty"`
+
+	lacks shortfall // what the finding is about, if it is about a lack of space or memory
 }
 
 // The severities. A cluster without an Error is healthy.
@@ -39,7 +47,8 @@ const (
 	clockDiffer = time.Second     // in addition to the error of the measurement
 )
 
-// Findings returns the findings of all rules, errors first.
+// Findings returns the findings of all rules. Errors come first, each with the findings that
+// follow from it.
 func (v *View) Findings() []Finding {
 	v = v.withoutDeparted()
 	findings := append([]Finding{}, v.withWitnessed(v.withMachines(v.ownFindings()))...)
@@ -54,10 +63,17 @@ func (v *View) Findings() []Finding {
 		v.adviseToRestoreFirst(&findings[i])
 		v.gateStops(&findings[i])
 		v.avoidStrangers(&findings[i])
-		v.FitToDiscovery(&findings[i])
+		v.Finish(&findings[i])
 		v.fitToReader(&findings[i])
 	}
-	return findings
+	return causesFirst(findings)
+}
+
+// Finish sets the guide of a finding, and fits its remedies to nodes with discovery. Findings has
+// done so for its own.
+func (v *View) Finish(f *Finding) {
+	f.Guide = cmp.Or(f.cause().page, f.Guide) // a witness may run a later version
+	v.fitToDiscovery(f)
 }
 
 // ownFindings returns the findings about the nodes and the default group.

@@ -120,7 +120,7 @@ var machineCases = map[string]struct {
 		h.Directory.Groups[2].Replicas = []core.NodeID{3}
 		h.Directory.Groups[2].Removed = []directory.Removal{{Node: 1}, {Node: 2}}
 		h.kill(3)
-	}, "down machine_no_quorum", -1, []string{
+	}, "machine_no_quorum down", -1, []string{
 		"machine m2 cannot commit", "m2: 0 of 1 voter", "start node 3 as before",
 		"only after an empty start or the removal of node 3", "!machine drop", "!cluster recover"}},
 	"no leader": {func(h *hosting) { h.replica(1, 1).Role = "candidate" },

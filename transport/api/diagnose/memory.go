@@ -1,8 +1,6 @@
 package diagnose
 
 import (
-	"slices"
-
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -22,7 +20,7 @@ func memoryLow(v *View, r *Replica) *Finding {
 	case isMemoryLow(m):
 		f = r.finding(Warning, causeMemoryLow, "the memory of node %d is almost full: from about 60%% "+
 			"on, machines cannot grow there", r.ID)
-		sawMemory(&f, m)
+		f.explainMemory(r.ID, m)
 		v.adviseRelief(&f, r.ID)
 		f.advise(look("raft-client machine list"), addMemory(r.ID))
 	case m.SoftLimitBytes > 0 && m.UsedBytes > m.SoftLimitBytes:
@@ -58,14 +56,7 @@ func (v *View) lacksMemory(g *core.GroupStatus) Finding {
 	if g.Size > 0 {
 		f.saw("the state of the machine has %d KiB", g.Size>>10)
 	}
-	nodes := v
-	if v.cluster != nil {
-		nodes = v.cluster
-	}
-	isFull := func(r *Replica) bool { return r.ID == full.ID && r.Node.Status.Memory != nil }
-	if at := slices.IndexFunc(nodes.answered(), isFull); at >= 0 {
-		sawMemory(&f, nodes.answered()[at].Node.Status.Memory)
-	}
+	f.explainMemory(full.ID, v.statusOf(full.ID).Memory)
 	v.adviseRelief(&f, full.ID)
 	f.advise(addMemory(full.ID))
 	hasEvents, hasOnlyKept := adviseOnEvents(&f, g), adviseOnKept(&f, g)
@@ -81,7 +72,12 @@ func (v *View) lacksMemory(g *core.GroupStatus) Finding {
 	return f
 }
 
-func sawMemory(f *Finding, m *core.MemoryStatus) {
+// explainMemory adds how much memory a node uses. m may be nil.
+func (f *Finding) explainMemory(id core.NodeID, m *core.MemoryStatus) {
+	f.lacks = shortfall{id, core.StalledMemory}
+	if m == nil {
+		return
+	}
 	f.saw("%d MiB of %d MiB are in use", m.UsedBytes>>20, m.LimitBytes>>20)
 	if m.GapBytes >= 1<<20 {
 		f.saw("deleted and replaced rows have left %d MiB that are not freed yet", m.GapBytes>>20)

@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -76,20 +75,12 @@ func cannotGrow(v *View) []Finding {
 		"add data are refused; reads go on, and deletions while they can be written", full.ID)
 	f.saw("its snapshot and log have %d KiB, and the next snapshot needs as much again",
 		g.DiskBytes>>10)
-	nodes := v
-	if v.cluster != nil {
-		nodes = v.cluster
+	d := v.statusOf(full.ID).Disk
+	if d != nil && !d.OutOfInodes {
+		f.saw("%d KiB of %d KiB are free; the reserve is %d KiB", d.FreeBytes>>10, d.SizeBytes>>10,
+			d.ReserveBytes>>10)
 	}
-	isFull := func(r *Replica) bool { return r.ID == full.ID && r.Node.Status.Disk != nil }
-	canDelete := true
-	var d *core.DiskStatus
-	if at := slices.IndexFunc(nodes.answered(), isFull); at >= 0 {
-		if d = nodes.answered()[at].Node.Status.Disk; !d.OutOfInodes {
-			f.saw("%d KiB of %d KiB are free; the reserve is %d KiB", d.FreeBytes>>10, d.SizeBytes>>10,
-				d.ReserveBytes>>10)
-		}
-		canDelete = !fitsNoSnapshot(d)
-	}
+	canDelete := !fitsNoSnapshot(d)
 	f.explainDisk(full.ID, d)
 	v.adviseRelief(&f, full.ID)
 	f.advise(makeRoom(full.ID, d)...)
@@ -123,15 +114,10 @@ func stalled(v *View, r *Replica) *Finding {
 	f := r.finding(Error, causeStalled, "the %s of node %d has no free capacity for its replica, "+
 		"which has stalled, and counts as failed", r.Group.Stalled, r.ID)
 	f.saw("it passes requests on, and the other replicas go on while they are a majority")
-	node := r.Node.Status
-	if own := cmp.Or(v.cluster, v).find(r.ID); own != nil && own.Group != nil {
-		node = own.Node.Status
-	}
+	node := v.statusOf(r.ID)
 	v.adviseRelief(&f, r.ID)
 	if r.Group.Stalled == core.StalledMemory {
-		if node.Memory != nil {
-			sawMemory(&f, node.Memory)
-		}
+		f.explainMemory(r.ID, node.Memory)
 		f.advise(addMemory(r.ID).saying("end other programs beside node %d, or restart it with more "+
 			"memory", r.ID))
 	} else {

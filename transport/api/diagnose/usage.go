@@ -40,6 +40,7 @@ func (f *Finding) sawFree(d *core.DiskStatus) {
 // explainDisk adds what takes the space or the inodes of a node, and the remedy of removing what is
 // set aside. It precedes all other remedies for lack of room. d may be nil.
 func (f *Finding) explainDisk(id core.NodeID, d *core.DiskStatus) {
+	f.lacks = shortfall{id, core.StalledDisk}
 	if d == nil {
 		return
 	}

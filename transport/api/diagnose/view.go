@@ -253,6 +253,15 @@ func lack(list []*Replica) string {
 	return names(list) + " lack"
 }
 
+// statusOf returns the status of a whole node, also in the view of a machine. It is empty if the
+// node has not answered.
+func (v *View) statusOf(id core.NodeID) *core.NodeStatus {
+	if r := cmp.Or(v.cluster, v).find(id); r != nil && r.Group != nil {
+		return r.Node.Status
+	}
+	return new(core.NodeStatus)
+}
+
 func (v *View) isLed() bool { return v.Leader != nil || v.RemoteLeader != nil }
 
 func (v *View) all() []*Replica { return v.Replicas }
