@@ -353,7 +353,7 @@ func TestErrorNamesEachAddressWithItsName(t *testing.T) {
 		s.hosts.Delete("10.0.0.3")
 		_, err := s.open(client.Config{}).Do(t.Context(), put("x"))
 		for _, want := range []string{
-			"1 of 3 endpoints answers and knows none (db@10.0.0.2:1)", "db@10.0.0.1:1: connection refused",
+			"only 1 of 3 nodes is reachable (db@10.0.0.2:1)", "db@10.0.0.1:1: connection refused",
 			"db@10.0.0.3:1: ",
 		} {
 			if !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), want) {

@@ -80,11 +80,7 @@ func (c *Client) unavailable(t *task, end error) error {
 	}
 	text := ErrUnavailable.Error()
 	if len(leaderless) > 0 {
-		verbs := "answer and know none"
-		if len(leaderless) == 1 {
-			verbs = "answers and knows none"
-		}
-		text = fmt.Sprintf("no leader: %d of %d endpoints %s (%s)", len(leaderless), endpoints, verbs,
+		text = fmt.Sprintf("no leader: %s (%s)", reachable(len(leaderless), endpoints),
 			strings.Join(first(leaderless), ", "))
 	}
 	if len(leaderless) > 0 && machine != "" {
@@ -97,6 +93,18 @@ func (c *Client) unavailable(t *task, end error) error {
 		text += ": " + strings.Join(first(others), "; ")
 	}
 	return &unavailable{text, causes}
+}
+
+// reachable says how many of the nodes have answered.
+func reachable(n, all int) string {
+	text := fmt.Sprintf("%d of %d nodes are reachable", n, all)
+	if n == 1 {
+		text = fmt.Sprintf("1 of %d nodes is reachable", all)
+	}
+	if n < all {
+		return "only " + text
+	}
+	return text
 }
 
 // first returns the beginning of a list, with the number of elements left out.

@@ -29,7 +29,7 @@ func TestErrorsBeginWithTheMissingLeader(t *testing.T) {
 				for _, open := range []func(*testing.T, client.Config) *client.Client{open, openWithSessions} {
 					c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial, Seed: seed + 1})
 					_, err := c.Do(t.Context(), client.Request{Kind: kind})
-					want := "no leader: 1 of 3 endpoints answers and knows none (server 0): "
+					want := "no leader: only 1 of 3 nodes is reachable (server 0): "
 					if !errors.Is(err, client.ErrUnavailable) || !errors.Is(err, core.ErrNotLeader) ||
 						!strings.HasPrefix(err.Error(), want) || !strings.Contains(err.Error(), "refused") {
 						t.Errorf("seed %d, kind %d: got %v, want %s… refused", seed+1, kind, err, want)
@@ -60,7 +60,7 @@ func TestDoubtNamesTheMissingLeader(t *testing.T) {
 		})
 		_, err := c.Do(t.Context(), put("x"))
 		if !errors.Is(err, core.ErrUnknownOutcome) || errors.Is(err, client.ErrUnavailable) ||
-			!strings.Contains(err.Error(), "no leader: 2 of 2 endpoints answer and know none") {
+			!strings.Contains(err.Error(), "no leader: 2 of 2 nodes are reachable") {
 			t.Errorf("got %v, want an unknown outcome for lack of a leader", err)
 		}
 	})
