@@ -1,15 +1,12 @@
-// Package why (not meant for users) is the command that prints the problems of a cluster with the
-// evidence and the command to run next. Package diagnose finds them.
+// Package why (not meant for users) is the command that prints the problems of a cluster with their
+// causes and remedies. Package diagnose finds them.
 package why
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -28,6 +25,7 @@ type Options struct {
 	Data []string // data directories on this host to check as well
 
 	CheckFiles bool // have all nodes check their files first
+	All        bool // print every finding by itself
 }
 
 // New returns the command.
@@ -35,9 +33,9 @@ func New(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "why", Usage: "diagnose problems and suggest fixes",
 		Description: "Asks every node and compares the answers. For each problem it prints the\n" +
-			"cause, the evidence and the next command. With --data it also checks the data directory\n" +
-			"of a stopped node, without changing it, or has a running node check its own now. The\n" +
-			"exit code is 0 if nothing is wrong or there are only warnings, 5 otherwise, and 2 if no\n" +
+			"cause, what follows from it, and up to three remedies. With --data it also checks the data\n" +
+			"directory of a stopped node, without changing it, or has a running node check its own now.\n" +
+			"The exit code is 0 if nothing is wrong or there are only warnings, 5 otherwise, and 2 if no\n" +
 			"node answers.\n\n" +
 			"  raft-client cluster why\n" +
 			"  raft-client cluster why --data data/node3\n" +
@@ -47,9 +45,11 @@ func New(env connect.Env) *cli.Command {
 			Name: "data", Usage: "also check the data directory `DIR` of a node on this host",
 		}, &cli.BoolFlag{
 			Name: "check-files", Usage: "have every node check its files for damage now",
+		}, &cli.BoolFlag{
+			Name: "all", Usage: "print every finding by itself, also if it follows from another",
 		}),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
-			o := Options{common, c.StringSlice("data"), c.Bool("check-files")}
+			o := Options{common, c.StringSlice("data"), c.Bool("check-files"), c.Bool("all")}
 			return run(c.Context, o, connect.GivenFlags(c))
 		}),
 	}
@@ -116,7 +116,7 @@ func run(ctx context.Context, o Options, flags []string) error {
 func (o Options) print(r diagnose.Report, denied error) error {
 	switch {
 	case !o.JSON:
-		return printReport(o.Out, r)
+		return printReport(o.Out, r, o.All)
 	case denied == nil:
 		return connect.PrintJSON(o.Out, r)
 	}
@@ -124,40 +124,4 @@ func (o Options) print(r diagnose.Report, denied error) error {
 		exit.Body
 		diagnose.Report
 	}{exit.BodyOf(denied), r})
-}
-
-func printReport(w io.Writer, r diagnose.Report) error {
-	var b strings.Builder
-	fmt.Fprintln(&b, quote.Terminal(r.Headline))
-	if len(r.Findings)+len(r.Unchecked) == 0 {
-		b.WriteString("nothing is wrong\n")
-	} else if len(r.Findings) == 0 {
-		b.WriteString("no problem was found in what was checked\n")
-	}
-	for _, what := range r.Unchecked {
-		quote.Fprintf(&b, "not checked: %s\n", what)
-	}
-	for _, f := range diagnose.Fold(r.Findings) {
-		quote.Fprintf(&b, "\n%s %s: %s\n", f.Severity, f.Cause, f.Text)
-		for _, line := range f.Evidence {
-			quote.Fprintf(&b, "  seen  %s\n", line)
-		}
-		for _, line := range f.Next {
-			quote.Fprintf(&b, "  next  %s\n", line)
-		}
-	}
-	if len(r.Unsafe) > 0 {
-		b.WriteString("\n")
-	}
-	for _, h := range r.Unsafe {
-		quote.Fprintf(&b, "/safez fails: %s\n", h.String())
-	}
-	for _, n := range r.Notes {
-		quote.Fprintf(&b, "\nnote: %s\n", n.Text)
-		for _, line := range n.Next {
-			quote.Fprintf(&b, "  next  %s\n", line)
-		}
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
 }

@@ -49,12 +49,6 @@ func (v *View) join(id core.NodeID) string {
 	return strings.Join(others, ",")
 }
 
-// adviseToAskAgain adds the remedies of a finding that passes, or has its cause in another.
-func (f *Finding) adviseToAskAgain(after string) {
-	f.advise(askAgain(after))
-	f.adviseIf(persists(), seeOthers())
-}
-
 // reconfigure returns the act of restarting a node with other flags.
 func reconfigure(id core.NodeID, format string, args ...any) Step {
 	return do(actReconfigure, "restart node %d as before, but with", id).at(id).with(format, args...)
@@ -65,17 +59,18 @@ func update(id core.NodeID) Step {
 	return do(actUpdate, "update the binary of node %d", id).at(id)
 }
 
-// putBack returns the act of giving a node the newest copy of its data.
-func putBack(id core.NodeID) Step {
-	return do(actPutBack, "stop node %d, put back the newest copy of its data directory, and start "+
-		"it; keep the directory that this replaces", id).at(id)
+// putBack returns the act of giving nodes the newest copies of their data.
+func putBack(nodes ...core.NodeID) Step {
+	return do(actPutBack, "stop %s, put back the newest copy of the data directory, and start it; "+
+		"keep the directory that this replaces", nodeNames(nodes)).at(nodes...)
 }
 
 // replaceFile returns the act of repairing one replica. A copy of the whole directory would lack
 // what the other machines of the node have written since.
-func replaceFile(id core.NodeID) Step {
-	return do(actReplaceFile, "stop node %d, move the damaged file away, put the copy in its place, "+
-		"and start it; keep all other files, which may be newer than their copies", id).at(id)
+func replaceFile(nodes ...core.NodeID) Step {
+	return do(actReplaceFile, "stop %s, move the damaged file away, put the copy in its place, "+
+		"and start it; keep all other files, which may be newer than their copies",
+		nodeNames(nodes)).at(nodes...)
 }
 
 // freeSpace returns the act of making room on the disk of a node.
@@ -124,13 +119,11 @@ func dropMachine(name string) Step {
 	return run("raft-client machine drop %s --confirm %s", name, name)
 }
 
-// whereToRestore ends a step that restores a cluster. With discovery, each restored node would
-// begin a cluster of its own.
-const whereToRestore = "on one host if the nodes use --discover, else on each with the same backup"
-
-// restoreCluster returns the act of beginning a new cluster from a backup.
+// restoreCluster returns the act of beginning a new cluster from a backup. With discovery, each
+// restored node would begin a cluster of its own.
 func restoreCluster() Step {
-	return do(actRestore, "stop all nodes, and run tidelock restore "+whereToRestore)
+	return do(actRestore, "stop all nodes, and run tidelock restore on one host if the nodes use "+
+		"--discover, else on each with the same backup")
 }
 
 // describe returns the command that shows the replicas of a machine.

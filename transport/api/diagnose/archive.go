@@ -88,13 +88,13 @@ func notRestored(v *View) []Finding {
 	f := finding(Warning, causeNotRestored, about, "the restored cluster lacks %s%s", atLeast,
 		machineNames(slices.Compact(missing)))
 	f.saw("backups of this cluster lack them too, so keep those of the old cluster")
-	command := "the raft-client machine restore command that tidelock restore has printed"
+	command := "the tidelock machine restore command that tidelock restore has printed"
 	isRecorded := func(g *directory.Group) bool { return g.History.From != 0 }
 	if v.census != nil && slices.ContainsFunc(v.census.Directory.Unrestored, isRecorded) {
-		command = "raft-client machine restore --all with only the file or URL that tidelock restore " +
+		command = "tidelock machine restore --all with only the file or URL that tidelock restore " +
 			"had, because the cluster has recorded the moment"
 	}
-	f.advise(do(actRestore, "run %s; to do without a machine, run raft-client machine drop NAME "+
+	f.advise(do(actRestore, "run %s; to do without a machine, run tidelock machine drop NAME "+
 		"--unrestored --confirm NAME", command))
 	return []Finding{f}
 }

@@ -34,11 +34,6 @@ type cause struct {
 	// isSymptom means that a finding may not name its reason. It gets the errors that its nodes have
 	// logged as evidence.
 	isSymptom bool
-	// fitsCopies means that a cluster without a leader has the cause if all its directories were
-	// copied or moved.
-	fitsCopies bool
-	// excludesCopies means that the cause explains a missing leader, so that nothing suggests copies.
-	excludesCopies bool
 	// needsCluster means that the finding forming takes its place while the cluster is forming.
 	needsCluster bool
 }

@@ -73,7 +73,7 @@ func (v *View) ownCertificates() (list []Finding) {
 			case c.Error != "":
 				f = &wrong
 				f.saw("%s: %s", c.File, c.Error)
-				if !c.Clients && newAdviser(v, f).adviseOnAuthority(r, c) {
+				if !c.Clients && len(f.Remedies) == 0 && newAdviser(v, f).adviseOnAuthority(r, c) {
 					continue
 				}
 			case secure.ExpiresSoon(c, now):
@@ -81,7 +81,9 @@ func (v *View) ownCertificates() (list []Finding) {
 			default:
 				continue
 			}
-			f.advise(renew(r.ID, c.File))
+			if f.hasRoom() {
+				f.advise(renew(r.ID, c.File))
+			}
 		}
 		for _, f := range []Finding{wrong, soon} {
 			if len(f.Evidence) > 0 {
@@ -166,6 +168,7 @@ func distrustFinding(about []*Replica, brokenLinks []brokenLink) Finding {
 			f.saw("node %d cannot send to node %d: %s", o.from.ID, o.to.ID, o.text)
 		}
 	}
+	var steps []Step
 	for _, r := range about {
 		where, file := "the file that its tls.cert flag names", ""
 		if r.reportsCertificates() && r.hasCertificates() {
@@ -173,12 +176,12 @@ func distrustFinding(about []*Replica, brokenLinks []brokenLink) Finding {
 			where = file
 			f.saw("node %d has %s", r.ID, where)
 		}
-		steps := []Step{renew(r.ID, file).saying("on the host of node %d: put a certificate for the "+
-			"name node-%d, signed by the CA of the other nodes, into %s", r.ID, r.ID, where)}
+		steps = append(steps, renew(r.ID, file).saying("on the host of node %d: put a certificate for "+
+			"the name node-%d, signed by the CA of the other nodes, into %s", r.ID, r.ID, where))
 		if r.reportsCertificates() && len(r.peerCertificates()) > 1 {
 			steps = append(steps, trust(r.ID, r.peerCertificates()[1].File))
 		}
-		f.advise(steps...)
 	}
+	f.advise(steps...)
 	return f
 }

@@ -15,8 +15,8 @@ func claimedNodes(v *View) (list []Finding) {
 			f := r.finding(Warning, causeClaimed, "node %d is a cluster of its own, but another cluster "+
 				"counts it as a member: that cluster lacks the writes that node %[1]d acknowledges", r.ID)
 			f.saw("node %d has connected with another history", by[0])
-			f.advise(do(actAskThere, "ask why again, with the endpoints of this node and of all nodes of "+
-				"that cluster: it then says what each holds, and how to keep either"))
+			f.advise(do(actAskThere, "run tidelock cluster why with the endpoints of this node and of "+
+				"all nodes of that cluster: it then says what each holds, and how to keep either"))
 			list = append(list, f)
 		}
 	}

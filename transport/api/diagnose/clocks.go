@@ -95,9 +95,6 @@ func logAhead(v *View) []Finding {
 	f.advise(look("timedatectl").saying("on all hosts"),
 		do(actFixClock, "correct each clock that is wrong: one was ahead, or they are behind now"),
 		do(actWait, "wait: the log runs 10%% slower, and will be correct in %s", catchUpTime(ahead)))
-	f.adviseIf(when(ifChosen, nil, "that takes too long, and the clocks are right"),
-		do(actFixClients, "stop all clients"), run("raft-client cluster snapshot save FILE --all"),
-		do(actRestore, "begin a new cluster: run tidelock restore with --reset-time "+whereToRestore))
 	return []Finding{f}
 }
 
@@ -127,10 +124,6 @@ func machinesAhead(v *View) []Finding {
 		func(string) {
 			f.advise(look("timedatectl").saying("on all hosts"),
 				do(actWait, "wait: once the clocks are right, the log will be in %s", catchUpTime(most)))
-			f.adviseIf(when(ifChosen, nil, "that takes too long, and the clocks are right"),
-				do(actFixClients, "stop the clients of the machine"),
-				do(actRestore, "save a backup of the machine, drop the machine, and restore it by "+
-					"machine restore with --reset-time"))
 		})
 }
 

@@ -44,7 +44,9 @@ func longCommands(v *View) (list []Finding) {
 		}
 	}
 	for _, o := range all {
-		list = append(list, o.finding(v))
+		if f := o.finding(v); len(f.Remedies) > 0 { // nothing can be done about a set-up that has ended
+			list = append(list, f)
+		}
 	}
 	return list
 }
@@ -73,15 +75,11 @@ func (o *culprit) finding(v *View) Finding {
 	case o.function == reserved.Expiry:
 		f.advise(do(actFixScript, "many rows have expired at once: spread their times"))
 	case replacesScript && slices.ContainsFunc(o.replicas, hasLargeState):
-		f.advise(do(actFixScript, "each push, plan and rollback runs the script's invariant while "+
-			"commands wait, so let it read fewer rows if this pause matters; if the script migrates the "+
-			"state, do that in parts, by commands of the new version; building a new order of a large "+
-			"map is also slow"))
+		f.advise(do(actFixScript, "let the script's invariant read fewer rows, or migrate the state in "+
+			"parts: commands wait during each push, plan and rollback"))
 		f.adviseIf(persists(), do(actFixHost, "check the load of the hosts").at(f.Nodes...))
 	case replacesScript || o.function == reserved.Install || o.function == reserved.Upgrade:
-		f.advise(do(actWait, "the entry compiles and sets up a script, which happens only once; no "+
-			"call of the application has caused this"))
-		f.adviseIf(persists(), do(actFixHost, "check the load of the hosts").at(f.Nodes...))
+		// The entry compiles and sets up a script, which happens only once.
 	case language == 0:
 		f.advise(do(actFollowError, "change the machine in Go, and restart the nodes with it: its "+
 			"functions must be short, and one that calls its own node never ends"))

@@ -24,7 +24,7 @@ func TestLongCommandIsNamedWithItsUser(t *testing.T) {
 		newer := long
 		newer.Index, newer.Running = 6, c.isRunning
 		nodes[1].Status.LongCommands = []core.LongCommand{long, newer}
-		findings := NewView(nodes).Findings()
+		findings := NewView(nodes).checkedFindings()
 		if len(findings) != 1 {
 			t.Fatalf("got %+v, want one finding", findings)
 		}
@@ -40,21 +40,22 @@ func TestLongCommandIsNamedWithItsUser(t *testing.T) {
 	}
 }
 
-func TestSlowPushBlamesAMigrationOnlyInALargeState(t *testing.T) {
-	for _, function := range []string{reserved.Push, reserved.Rollback} {
-		for size, want := range map[int64]bool{4 << 10: false, minLargeState: true} {
-			found := Fold(troubled(23, func(h *hosting, m int) {
-				r := h.replica(m, 1)
-				r.Size, r.LongCommands = size, []core.LongCommand{{Function: function, MS: 1200}}
-			})().Findings)
-			if len(found) != maxUnfolded+1 || !strings.HasPrefix(found[maxUnfolded].Text, "20 more") {
-				t.Fatalf("got %+v, want them folded", found)
-			}
-			next := fmt.Sprint(found[0].Next)
-			if strings.Contains(next, "migrate") != want || strings.Contains(next, "invariant") != want ||
-				!strings.Contains(next, "load of the hosts") {
-				t.Errorf("%s, %d bytes: got the advice %s", function, size, next)
-			}
+func TestSlowSetUpIsAFindingOnlyIfTheReaderCanShortenIt(t *testing.T) {
+	for _, c := range []struct {
+		function string
+		size     int64
+		want     int
+	}{
+		{reserved.Install, minLargeState, 0}, {reserved.Upgrade, minLargeState, 0},
+		{reserved.Push, 4 << 10, 0}, {reserved.Push, minLargeState, 1},
+		{reserved.Rollback, 4 << 10, 0}, {reserved.Rollback, minLargeState, 1},
+	} {
+		found := troubled(1, func(h *hosting, m int) {
+			r := h.replica(m, 1)
+			r.Size, r.LongCommands = c.size, []core.LongCommand{{Function: c.function, MS: 1200}}
+		})().Findings
+		if len(found) != c.want || c.want > 0 && !strings.Contains(found[0].Next[0], "migrate") {
+			t.Errorf("%+v: got %+v", c, found)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestNodeThatHasJustStoppedIsNotTakenForRunning(t *testing.T) {
 				nodes := Ask(t.Context(), c, []Node{
 					{ID: 1, Endpoint: "e:1"}, {ID: 2, Endpoint: "e:2"}, {ID: 3, Endpoint: "e:3"},
 				})
-				found := NewView(Confirm(t.Context(), c, nodes)).Findings()
+				found := NewView(Confirm(t.Context(), c, nodes)).checkedFindings()
 				if took := time.Since(c.since); Healthy(found) == hasStopped ||
 					!hasStopped && took > confirmPause {
 					t.Errorf("node %d, stopped %v: got %+v after %v", id, hasStopped, found, took)

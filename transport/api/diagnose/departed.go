@@ -81,92 +81,25 @@ func goneLearners(v *View) []Finding {
 	if len(v.gone) == 0 {
 		return nil
 	}
-	effect := "nothing depends on"
-	if held := v.heldByDeparted(); held != nil {
-		effect = fmt.Sprintf("below feature level %d, a drop of %s would wait for", core.LevelExactDrops,
-			machineNames(held))
-	}
-	f := finding(Warning, causeLearnerGone, v.gone, "%s without replicas: %s %s",
-		count(len(v.gone), "silent learner"), effect, namesOfFirst(v.gone))
+	f := finding(Warning, causeLearnerGone, v.gone, "%s without replicas (%s) can hold up cluster "+
+		"upgrade, log purge and machine drop", count(len(v.gone), "silent learner"), namesOfFirst(v.gone))
 	f.saw("a learner that returns is a spare again; from feature level %d on, a leader that has not "+
 		"heard one for 24 hours removes it, unless it is drained, or ran with --learner or --id",
 		core.LevelTransient)
-	v.adviseOnDeparted(&f, "to end this warning now, and before cluster upgrade")
-	return []Finding{f}
-}
-
-// adviseOnDeparted adds the remedies after which no learner is departed.
-func (v *View) adviseOnDeparted(f *Finding, purpose string) {
-	nodes, remove := ids(v.gone), run("raft-client cluster remove")
-	for _, id := range nodes {
+	remove := run("raft-client cluster remove")
+	for _, id := range f.Nodes {
 		remove.Command = append(remove.Command, fmt.Sprint(id))
 	}
-	f.adviseIf(when(ifHostsGone, nodes, "the hosts are permanently gone"),
-		remove.saying("%s", purpose))
-	f.adviseIf(when(ifChosen, nodes, "a host still exists"),
-		do(actStart, "start its node as before").at(nodes...))
-}
-
-// prepareUpgrades puts the remedies for departed learners before each remedy that runs cluster
-// upgrade, which needs an answer from every member.
-func (v *View) prepareUpgrades(findings []Finding) {
-	upgrades := func(r Remedy) bool {
-		return slices.ContainsFunc(r.Steps, func(s Step) bool {
-			return len(s.Command) > 2 && s.Command[1] == "cluster" && s.Command[2] == "upgrade"
-		})
-	}
-	for i := range findings {
-		f := &findings[i]
-		remedies, at := f.Remedies, slices.IndexFunc(f.Remedies, upgrades)
-		if at < 0 || len(v.gone) == 0 {
-			continue
-		}
-		f.saw("cluster upgrade fails while a learner is silent: %s", namesOfFirst(v.gone))
-		f.Remedies, f.Next = nil, nil
-		for k, r := range remedies {
-			if k == at {
-				v.adviseOnDeparted(f, "first remove the silent learners")
-			}
-			f.Advise(r)
-		}
-	}
-}
-
-// heldByDeparted returns the machines whose drop would wait for departed learners. Below
-// core.LevelExactDrops, the replicas that have moved away count until they are deleted.
-func (v *View) heldByDeparted() (names []string) {
-	if v.Leader == nil || v.Leader.Group.FeatureLevel >= core.LevelExactDrops {
-		return nil
-	}
-	for _, m := range v.machines {
-		undeleted := slices.DeleteFunc(ids(v.gone), func(id core.NodeID) bool {
-			_, isRemoved := m.group.Removal(id)
-			return !isRemoved
-		})
-		if 2*len(undeleted) > len(m.group.Replicas) {
-			names = append(names, m.group.Name)
-		}
-	}
-	return names
-}
-
-// dropsWaitingFor returns the dropped machines that may serve until a node deletes its replica.
-func (v *View) dropsWaitingFor(id core.NodeID) (names []string) {
-	if v.census == nil {
-		return nil
-	}
-	for _, g := range v.groups(directory.Dropped) {
-		if _, isRemoved := g.Removal(id); isRemoved && g.MayAdmit() {
-			names = append(names, g.Name)
-		}
-	}
-	return names
+	f.adviseIf(when(ifHostsGone, f.Nodes, "the hosts are gone for good"), remove)
+	f.adviseIf(when(ifChosen, f.Nodes, "a host still exists"),
+		do(actStart, "start its node as before").at(f.Nodes...))
+	return []Finding{f}
 }
 
 // namesOfFirst is names for at most maxNamed replicas.
 func namesOfFirst(list []*Replica) string {
 	if len(list) > maxNamed {
-		return names(list[:maxNamed]) + ", …"
+		return fmt.Sprintf("node %d and %d more", list[0].ID, len(list)-1)
 	}
 	return names(list)
 }

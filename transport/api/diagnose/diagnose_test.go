@@ -59,7 +59,7 @@ func notHeard(nodes []Node, id core.NodeID) {
 
 func TestHealthyWorldHasNoFindings(t *testing.T) {
 	v := NewView(healthyNodes())
-	if f := v.Findings(); len(f) > 0 || v.Summary() != "3 voters, tolerates 1 "+
+	if f := v.checkedFindings(); len(f) > 0 || v.Summary() != "3 voters, tolerates 1 "+
 		"failure" || v.Tolerance() != 1 {
 		t.Errorf("got %+v, %s", f, v.Summary())
 	}
@@ -96,19 +96,18 @@ func TestBothHalvesOfAJointMembershipCount(t *testing.T) {
 		text     string // in it
 	}{
 		"nobody": {nil, "1,2,3 to 1,2,4, tolerates 1 failure", 1, "change_pending",
-			"3 of the 3 old voters (node 1, node 2, node 3) answer, and 2 are needed"},
+			"3 of the 3 old voters (nodes 1, 2 and 3) answer, and 2 are needed"},
 		"one that goes": {[]core.NodeID{3}, "1,2,3 (no answer from 3) to 1,2,4, tolerates 0 failures", 0,
 			"down", "[3]"},
 		"one that comes": {[]core.NodeID{4}, "1,2,3 to 1,2,4 (no answer from 4), tolerates 0 failures", 0,
 			"down", "[4]"},
 		"a majority of those that were": {[]core.NodeID{2, 3}, "1,2,3 (no answer from 2,3) to 1,2,4 " +
 			"(no answer from 2): nothing can be committed", -1, "no_quorum",
-			"no quorum: 1 of 3 old voters, a majority of 2 is needed; nothing can be written " +
-				"[2 3] --survivors 1,4"},
+			"only 1 of 3 old voters is reachable, and a write needs 2 [2 3] --survivors 1,4"},
 		"both majorities": {[]core.NodeID{2, 3, 4}, "1,2,3 (no answer from 2,3) to 1,2,4 " +
 			"(no answer from 2,4): nothing can be committed", -1, "no_quorum",
-			"no quorum: 1 of 3 new voters, a majority of 2 is needed, and 1 of 3 old voters, a majority " +
-				"of 2 is needed; nothing can be written [2 3 4] --survivors 1"},
+			"only 1 of 3 new voters is reachable, and a write needs 2; only 1 of 3 old voters is " +
+				"reachable, and a write needs 2 [2 3 4] --survivors 1"},
 	} {
 		w := joint(healthyNodes())
 		for _, id := range c.silent {
@@ -119,7 +118,7 @@ func TestBothHalvesOfAJointMembershipCount(t *testing.T) {
 		if got := v.Summary(); got != c.headline || v.Tolerance() != c.spare {
 			t.Errorf("%s: got %q, %d to spare; want %q, %d", name, got, v.Tolerance(), c.headline, c.spare)
 		}
-		findings := v.Findings()
+		findings := v.checkedFindings()
 		if len(findings) == 0 || findings[0].Cause != c.first {
 			t.Errorf("%s: got %+v, want %s", name, findings, c.first)
 			continue
@@ -145,7 +144,7 @@ func TestNewVotersAreAChange(t *testing.T) {
 		groupOf(&w[i]).Members[2].Role = "voter"
 	}
 	v := NewView(w)
-	if f := v.Findings(); len(f) != 1 || f[0].Cause != "change_pending" ||
+	if f := v.checkedFindings(); len(f) != 1 || f[0].Cause != "change_pending" ||
 		fmt.Sprint(f[0].Nodes) != "[4]" ||
 		v.Summary() != "the voters are changing from 1,2,3 to 1,2,3,4, tolerates 1 failure" {
 		t.Errorf("got %+v, %s", f, v.Summary())
@@ -184,12 +183,12 @@ var problems = []struct {
 		groupOf(&w[0]).Members[1].Addr = "b://h:2"
 		w[2].Status.Peers[0].HeardMS, w[0].Status.Peers[1].HeardMS = 9000, 9000
 		groupOf(&w[0]).Members[0].Addr = "b://h:1"
-	}, "wrong_transport", "[3]", Error, "node 3 as before, but with: --transport a,b"},
+	}, "wrong_transport", "[3]", Error, "node 3 with --transport a,b"},
 	{func(w []Node) { // addresses without a transport
 		w[0].Status.Transport, w[1].Status.Transport, w[2].Status.Transport = "a", "a,b", "b,a"
-	}, "wrong_transport", "[1]", Error, "node 1 as before, but with: --transport a,b"},
+	}, "wrong_transport", "[1]", Error, "node 1 with --transport a,b"},
 	{func(w []Node) { w[1].Status.Transport, w[2].Status.Transport = "a", "b,a" }, "wrong_transport",
-		"[2]", Error, "node 2 as before, but with: --transport a,b"},
+		"[2]", Error, "node 2 with --transport a,b"},
 	{func(w []Node) { w[0].Status.Transport, w[1].Status.Transport = "a,b", "a" }, "", "", "", ""},
 	{func(w []Node) { w[2].Status.Cluster = 8 }, "wrong_cluster", "[3]", Error, "--cluster NAME"},
 	{func(w []Node) {
@@ -197,7 +196,7 @@ var problems = []struct {
 			w[i].Status.History = &core.History{ID: 7}
 		}
 		w[2].Status.History = &core.History{ID: 5}
-	}, "other_history", "[3]", Error, "start node 3 on an empty directory"},
+	}, "other_history", "[3]", Error, "stop node 3; move each data directory"},
 	{func(w []Node) { // node 3 was recovered without the others, which run again
 		for i := range w {
 			w[i].Status.History = &core.History{ID: 7}
@@ -261,7 +260,7 @@ var problems = []struct {
 	}, "clock_skew", "[1]", Warning, "timedatectl"},
 	{func(w []Node) { groupOf(&w[1]).AppliedTime = 30 * 86400e9 }, "log_ahead", "[]", Error,
 		"correct in 300 days"},
-	{func(w []Node) { groupOf(&w[0]).LogTime = 20e9 }, "log_ahead", "[]", Warning, "--reset-time"},
+	{func(w []Node) { groupOf(&w[0]).LogTime = 20e9 }, "log_ahead", "[]", Warning, "timedatectl"},
 	{func(w []Node) { groupOf(&w[1]).Unready = "slow" }, "not_ready", "[2]", Warning, "why again"},
 	{func(w []Node) { // as earlier versions may after a resync
 		w[0].Status.Peers = append(w[0].Status.Peers,
@@ -302,7 +301,7 @@ func TestFindings(t *testing.T) {
 	for _, c := range problems {
 		w := healthyNodes()
 		c.wrong(w)
-		findings := NewView(w).Findings()
+		findings := NewView(w).checkedFindings()
 		if c.cause == "" && len(findings) == 0 {
 			continue
 		}
@@ -345,8 +344,8 @@ func TestHeadlines(t *testing.T) {
 			silent(w, 2)
 			silent(w, 3)
 		},
-		"none of the answering nodes knows the " +
-			"members": func(w []Node) { silent(w, 1); silent(w, 2); silent(w, 3) },
+		"no node answers at e:1, " +
+			"e:2, e:3": func(w []Node) { silent(w, 1); silent(w, 2); silent(w, 3) },
 	} {
 		w := healthyNodes()
 		change(w)

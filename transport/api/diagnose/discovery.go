@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 
@@ -172,16 +173,12 @@ func (v *View) fitToDiscovery(f *Finding) {
 // fitStep returns a step without ids and lists of members, and with the node's directory.
 func (v *View) fitStep(s Step) Step {
 	id := cmp.Or(s.Nodes...)
-	namesMembers := slices.Contains(s.Flags, "--join") || len(s.Omit) > 0
 	switch {
 	case strings.HasPrefix(strings.Join(s.Command, " "), "raft-client cluster add "):
 		return startNew()
 	case s.Act == actStartEmpty:
 		return v.startEmptyAsUsual(s)
-	case namesMembers && s.Act == actStart && slices.Contains(s.Flags, "--api-listen"):
-		return start(id).saying("start only this one, to save its machines, at an address that no " +
-			"client uses").with("--api-listen HOST:PORT")
-	case namesMembers && s.Act == actStart:
+	case s.Act == actStart && slices.Contains(s.Flags, "--join"):
 		return start(id)
 	case slices.ContainsFunc(s.Flags, func(f string) bool { return strings.HasPrefix(f, tlsPrefix) }):
 		return v.fitTLS(s)
@@ -192,7 +189,7 @@ func (v *View) fitStep(s Step) Step {
 		s.Command[slices.Index(s.Command, "DIR")] = v.dirOf(id)
 		s.Fill = slices.DeleteFunc(slices.Clone(s.Fill), func(w string) bool { return w == "DIR" })
 	case !strings.Contains(s.Text, dirHint):
-		s.Text = strings.TrimPrefix(s.Text+"; "+dirHint, "; ")
+		s.Text = strings.TrimPrefix(s.Text+", "+dirHint, ", ")
 	}
 	return s
 }
@@ -215,6 +212,16 @@ func (v *View) fitTLS(s Step) Step {
 	return s
 }
 
+// servesOtherHosts reports whether a node with discovery takes clients from other hosts.
+func (r *Replica) servesOtherHosts() bool {
+	d := r.Node.discovery()
+	if d == nil {
+		return false
+	}
+	host, _, ok := splitAddress(d.API)
+	return ok && host != "localhost" && !net.ParseIP(host).IsLoopback()
+}
+
 // startEmptyAsUsual returns a step of actStartEmpty for a node that finds the members by itself.
 func (v *View) startEmptyAsUsual(s Step) Step {
 	fit := do(actStartEmpty, "stop %s if it runs, move %s out of the data path if it is there, and "+
@@ -228,12 +235,12 @@ func (v *View) startEmptyAsUsual(s Step) Step {
 }
 
 // dirHint explains the placeholder DIR for a node with discovery.
-const dirHint = "with its directory nodeN below the data path as DIR"
+const dirHint = "where DIR is the folder nodeN in its data path"
 
 // startNew returns the act of adding a node to a cluster with discovery.
 func startNew() Step {
-	return do(actStartNew, "start the same raft-node --discover command on a new host, or on one "+
-		"with an empty data path: it joins by itself")
+	return do(actStartNew, "start a node on a new host, with the same command as the others: it "+
+		"joins by itself")
 }
 
 var causeUnreplaced = declareCause(cause{
@@ -248,17 +255,14 @@ func unreplaced(v *View) []Finding {
 		return nil
 	}
 	_, away := v.partition(v.Voters)
-	f := finding(Warning, causeUnreplaced, away, "a voter has been silent for longer than "+
-		"--replace-after, and the leader does not replace it")
-	f.saw("node %d, the leader, says: %s", v.Leader.ID, v.Leader.Node.discovery().Unreplaced)
+	f := finding(Warning, causeUnreplaced, away, "the leader cannot give the vote of %s to a spare",
+		cmp.Or(names(away), "a silent node"))
+	f.saw("%s", v.Leader.Node.discovery().Unreplaced)
 	if len(away) > 0 {
 		f.advise(start(ids(away)...))
 	}
-	step := startNew()
-	if v.Leader.Node.Status.Zone != "" {
-		step.Text += "; choose a host in the zone of the silent voter"
-	}
-	f.advise(step)
+	staying, _ := v.partition(v.Voters)
+	f.advise(v.startNewBeside(staying))
 	return []Finding{f}
 }
 
@@ -288,7 +292,7 @@ func moved(v *View) (list []Finding) {
 		if v.isLed() {
 			f.adviseIf(persists(), run("raft-client cluster address %d %s", r.ID, to[r.ID]))
 		} else {
-			f.adviseIf(persists(), seeOthers())
+			f.adviseIf(persists(), seeOthers()) // only a leader records it
 		}
 		list = append(list, f)
 	}
@@ -304,9 +308,9 @@ func (v *View) formerNotes() (list []Note) {
 		}
 		var f Finding
 		at := []core.NodeID{r.ID}
-		f.adviseIf(when(ifChosen, at, "you do not need them"), Step{
+		f.adviseIf(when(ifChosen, at, "you do not need them"), withListing(Step{
 			Act: actDeleteAside, Nodes: at, Command: append([]string{"rm", "-r", "--"}, d.Former...),
-		})
+		})...)
 		list = append(list, Note{r.ID, quote.Sprintf("node %d keeps the data that its host had before "+
 			"it was removed: %s. It does not use them, and they may be deleted", r.ID, listed(d.Former)),
 			f.Next, f.Remedies})

@@ -126,7 +126,7 @@ func TestFormingCluster(t *testing.T) {
 	for name, s := range map[string]scenario{
 		"too few": {two, "error forming", []string{"nothing is served", "1 more host"}, noFlags},
 		"the founder is lost": {lost, "error forming",
-			[]string{"no write was acknowledged", "start node 1", "move /data/node2"},
+			[]string{"no write was acknowledged", "start node 1", "out of the data path"},
 			append(noFlags, "recover")},
 		"another node may have served": {
 			func(w []Node) []Node {
@@ -166,20 +166,20 @@ func TestMembersWithDiscovery(t *testing.T) {
 		"a former directory": {with(func(w []Node) { w[1].discovery().Former = []string{"/data/node7"} }),
 			"", []string{"may be deleted", "rm -r -- /data/node7"}, nil},
 		"a dead voter": {with(func(w []Node) { silent(w, 3) }), "error down",
-			[]string{"no spare", "10 s", "--discover", "cluster remove"}, noFlags},
+			[]string{"no spare", "a new host"}, append(noFlags, "cluster remove")},
 		"a dead voter, and a spare that cannot be asked": {with(func(w []Node) {
 			spare(w)
 			silent(w, 3)
 			w[1] = Node{Endpoint: w[1].Endpoint, Err: errors.New("closed"), Error: "closed"}
-		}), "error no_quorum, error down", []string{"its vote to a learner"}, []string{"no spare"}},
+		}), "error no_quorum, error down", nil, []string{"no spare"}},
 		"a dead learner": {with(func(w []Node) { spare(w); silent(w, 2) }), "error down",
-			[]string{"a spare again"}, noFlags},
+			[]string{"cluster remove 2"}, noFlags},
 		"it is not replaced": {with(func(w []Node) {
 			silent(w,
 				3)
 			w[0].discovery().Unreplaced = "zones"
 		}),
-			"error down, warning unreplaced", []string{"says: zones"}, noFlags},
+			"error down, warning unreplaced", []string{"zones"}, noFlags},
 		"a new node is silent": {with(func(w []Node) {
 			silent(w, 3)
 			groupOf(&w[0]).Members[2].Role = "joining"

@@ -139,11 +139,11 @@ func noSnapshots(v *View, r *Replica) *Finding {
 	f.sawFree(d)
 	if r.lacksSpace() {
 		f.explainDisk(r.ID, d)
+		f.advise(makeRoom(r.ID, d)...)
+	} else {
+		f.advise(do(actFixHost, "remove the cause of that error on the host of node %d", r.ID).at(r.ID))
 	}
-	f.advise(look("df -h").at(r.ID), look("df -i").at(r.ID),
-		freeSpace(r.ID).saying("free some space, or fix the cause that the error names"),
-		do(actWait, "the node retries once it has free space, or after the next snapshot interval"))
-	f.adviseIf(persists(), do(actStop, "stop node %d, because few writes make that interval long",
+	f.adviseIf(persists(), do(actStop, "stop node %d, so that it tries again",
 		r.ID).at(r.ID).stopping(), start(r.ID))
 	return &f
 }

@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -50,125 +49,55 @@ func damagedFiles(v *View, r *Replica) *Finding {
 			f.saw("%s", d.Obstacle)
 		}
 	}
-	c := persists()
-	if slices.ContainsFunc(files.Damaged, func(d core.FileDamage) bool { return d.IsPermanent }) {
-		c = nil
-	} else {
-		if steps := v.roomForRepair(r); steps != nil {
-			f.advise(append(steps, do(actWait, "keep it running: the repair needs that space"))...)
-		}
-		f.advise(do(actWait, "keep node %d running: it repairs them from its memory", r.ID).at(r.ID))
-		f.adviseIf(c, do(actSeeOthers, "fix the other findings: the repair needs a leader and free "+
-			"disk space"))
+	var room []Step // a node needs a new snapshot to replace a damaged one, or to fill a replica
+	if r.lacksSpace() {
+		room = makeRoom(r.ID, r.Node.Status.Disk)
 	}
-	v.adviseNewFiles(&f, r, c)
+	var c *Condition
+	if !slices.ContainsFunc(files.Damaged, func(d core.FileDamage) bool { return d.IsPermanent }) {
+		f.advise(append(room, do(actWait, "keep node %d running: it repairs the files from its memory, "+
+			"if it has a leader and free disk space", r.ID).at(r.ID))...)
+		c = persists()
+	}
+	newAdviser(v, &f).adviseNewFiles(r.ID, c, room)
 	return &f
 }
 
-// roomForRepair returns the steps that make room on the disk of a node, if it lacks that. Without a
-// new snapshot, the node can neither replace a damaged one nor fill a new replica.
-func (v *View) roomForRepair(r *Replica) []Step {
-	d := r.Node.Status.Disk
-	isFull := func(d core.FileDamage) bool { return strings.Contains(d.Obstacle, "no space left") }
-	if diskLow(v, r) != nil || d != nil && d.State == core.DiskFull ||
-		slices.ContainsFunc(r.Node.Status.Files.Damaged, isFull) {
-		return makeRoom(r.ID, d)
-	}
-	return nil
-}
-
-// adviseNewFiles adds the remedy for files that a running node cannot repair. Its state in memory
-// is intact, so it is copied before the node stops.
-func (v *View) adviseNewFiles(f *Finding, r *Replica, c *Condition) {
-	save := []Step{run("raft-client cluster snapshot save FILE --all")}
-	if c == nil {
-		if first := savesFromMemory(newAdviser(v, f), r.ID); first != nil {
-			save = append(first, save[0].saying("this writes to the log, so node %d may exit; the files "+
-				"above are then the backup", r.ID))
-		}
-	}
-	if len(v.Voters) < safeReplicas {
-		f.adviseIf(c, slices.Concat([]Step{do(actFixClients, "stop all clients")}, save,
-			[]Step{restoreCluster()})...)
-		return
-	}
-	needsIt := func(m *machine) bool {
-		return len(m.group.Replicas) >= safeReplicas && m.find(r.ID) != nil && m.Tolerance() < 1
-	}
-	if v.Tolerance() < 1 || v.surveyErr != nil || slices.ContainsFunc(v.machines, needsIt) {
-		f.adviseIf(c, append(save,
-			do(actSeeOthers, "fix the other findings before you stop node %d", r.ID))...)
-		return
-	}
-	before, after := v.copiesElsewhere(r.ID)
-	if c == nil && before != nil {
-		c = v.adviseToMoveByBackups(f, r)
-	}
-	f.adviseIf(c, slices.Concat(v.roomForRepair(r), save, before,
-		[]Step{v.startEmpty(r.ID)}, after)...)
-}
-
-// savesFromMemory returns the commands that save the machines which depend on a node. They have
-// --from, because any other backup first writes an entry, and a write can touch the damaged part.
-func savesFromMemory(a adviser, id core.NodeID) (steps []Step) {
-	v := a.view
-	for _, m := range v.machines {
-		if g := m.group; slices.Contains(g.Replicas, id) &&
-			(len(g.Replicas) < safeReplicas || m.Tolerance() < 1) {
-			steps = append(steps, a.save(id, g.Name))
-		}
-	}
-	if len(v.Voters) < safeReplicas || v.Tolerance() < 1 {
-		steps = append(steps, a.save(id, core.DefaultMachine))
-	}
-	return steps
-}
-
-// adviseToMoveByBackups adds the remedy for machines that depend on a node whose store has damage
-// that it cannot repair. A new replica would make the node read or compact the damaged part, and
-// exit; a backup with --from needs only its memory. The result is the condition of the remedy that
-// risks that.
-func (v *View) adviseToMoveByBackups(f *Finding, r *Replica) *Condition {
-	a, id := newAdviser(v, f), r.ID
-	var names []string
+// adviseNewFiles adds the remedy for files that a running node cannot repair. Its memory is intact,
+// so the machines that depend on it are saved from there: any other backup first writes an entry,
+// which can touch the damage. c may be nil.
+func (a adviser) adviseNewFiles(id core.NodeID, c *Condition, first []Step) {
+	v, f := a.view, a.finding
 	var saves, restores []Step
+	var small []string
+	isNeeded := v.Tolerance() < 1 || v.surveyErr != nil
 	for _, m := range v.machines {
-		if g := m.group; len(g.Replicas) < safeReplicas && slices.Contains(g.Replicas, id) {
-			names = append(names, g.Name)
-			saves = append(saves, a.save(id, g.Name))
+		switch name := m.group.Name; {
+		case !slices.Contains(m.group.Replicas, id):
+		case len(m.group.Replicas) < safeReplicas:
+			small, saves = append(small, name), append(saves, a.save(id, name))
 			restores = append(restores, a.replaceBySaved(m, id)...)
+		case m.Tolerance() < 1:
+			isNeeded, saves = true, append(saves, a.save(id, name))
 		}
 	}
-	halt := do(actStopClients, "stop the clients of %s; no write is lost if none follows the backups",
-		machineNames(names))
-	f.adviseLoss(when(ifChosen, nil, "the clients of %s can be stopped", machineNames(names)),
-		Loss{names, []core.NodeID{id}}, slices.Concat(v.roomForRepair(r), []Step{halt}, saves,
-			[]Step{v.startEmpty(id), do(actWait, "wait until node %d has caught up", id)}, restores)...)
-	return when(ifChosen, nil, "those clients cannot be stopped, and you accept that node %d may "+
-		"exit meanwhile and lose their writes since the backup", id)
-}
-
-// copiesElsewhere returns the steps that give each machine of a node a majority without it, and
-// those that afterwards return to the number of replicas that the machine should have.
-func (v *View) copiesElsewhere(id core.NodeID) (before, after []Step) {
-	for _, m := range v.machines {
-		g, wanted := m.group, m.group.WantedReplicas()
-		switch {
-		case len(g.Replicas) >= safeReplicas || !slices.Contains(g.Replicas, id):
-		case wanted < safeReplicas:
-			before = append(before, setReplicas(g.Name, safeReplicas))
-			after = append(after, setReplicas(g.Name, wanted).saying("once why finds nothing else"))
-		case wanted <= max(v.room(), safeReplicas):
-			before = append(before, setReplicas(g.Name, wanted))
-		default:
-			before = append(before, setReplicas(g.Name, safeReplicas).saying("too few nodes can take the "+
-				"%d replicas that machine %s should have, so lower that number for now", wanted,
-				g.Name))
-			after = append(after,
-				setReplicas(g.Name, wanted).saying("once the cluster has %d nodes", wanted))
-		}
+	saveOwn := a.save(id, core.DefaultMachine)
+	saveAll := run("raft-client cluster snapshot save FILE --all")
+	switch {
+	case len(v.Voters) < safeReplicas:
+		f.adviseIf(c, slices.Concat([]Step{do(actFixClients, "stop all clients"), saveOwn}, saves,
+			[]Step{saveAll, restoreCluster()})...)
+	case isNeeded:
+		f.adviseIf(c, append(saves, saveOwn,
+			do(actSeeOthers, "fix the other findings before you stop node %d", id))...)
+	case small == nil:
+		f.adviseIf(c, append(first, saveAll, v.startEmpty(id))...)
+	default:
+		halt := do(actStopClients, "stop the clients of %s; no write is lost if none follows the "+
+			"backups", machineNames(small))
+		f.adviseLoss(c, Loss{small, []core.NodeID{id}}, slices.Concat(first, []Step{halt}, saves,
+			[]Step{v.startEmpty(id), awaitNode(id)}, restores)...)
 	}
-	return before, after
 }
 
 // repairedFiles detects damage that a node has repaired recently.

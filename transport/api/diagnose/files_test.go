@@ -12,9 +12,9 @@ func TestReportNamesFilesThatWereNotChecked(t *testing.T) {
 	w := healthyNodes()
 	w[1].Status.Files = &core.FilesStatus{Unchecked: []string{"the log: no way"}}
 	w[2].Status.Files = &core.FilesStatus{AgoMS: 2 * oldCheck.Milliseconds()}
-	r := NewView(w).Report()
+	r := NewView(w).checkedReport()
 	got := strings.Join(r.Unchecked, "\n")
-	if o := NewView(w).Overview(); strings.Join(o.Unchecked, "\n") != got {
+	if o := NewView(w).checkedOverview(); strings.Join(o.Unchecked, "\n") != got {
 		t.Errorf("the overview names %q, and the report %q", o.Unchecked, r.Unchecked)
 	}
 	for _, want := range []string{"1: it reports no", "2, the log", "3, for the last 2h"} {
@@ -48,24 +48,6 @@ func TestDamagedNodeWithAFullDiskGetsRoomFirst(t *testing.T) {
 	for _, r := range []Remedy{all[0], all[len(all)-1]} {
 		if len(r.Steps) < 2 || r.Steps[1].Act != actFreeSpace {
 			t.Errorf("got %+v, want free_space after df", r.Steps)
-		}
-	}
-}
-
-func TestNewFilesEndWithTheWantedReplicas(t *testing.T) {
-	for wanted, want := range map[int]string{0: "3 1", 3: "3", 5: "3 5"} {
-		v := NewView(healthyNodes())
-		v.census = &directory.Census{Directory: new(directory.Directory)}
-		v.machines = []*machine{{
-			group: &directory.Group{Name: "shop", Replicas: []core.NodeID{2}, Wanted: wanted},
-		}}
-		before, after := v.copiesElsewhere(2)
-		var got []string
-		for _, s := range append(before, after...) {
-			got = append(got, s.Command[len(s.Command)-1])
-		}
-		if strings.Join(got, " ") != want {
-			t.Errorf("%d are wanted: got the numbers %v, want %s", wanted, got, want)
 		}
 	}
 }

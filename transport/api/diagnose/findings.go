@@ -57,8 +57,6 @@ func (v *View) Findings() []Finding {
 		return strings.Compare(a.Severity, b.Severity)
 	})
 	v.quoteLogs(findings)
-	v.adviseOnCopies(findings)
-	adviseOnce(findings)
 	for i := range findings {
 		v.adviseToRestoreFirst(&findings[i])
 		v.gateStops(&findings[i])

@@ -46,7 +46,7 @@ func troubled(machines int, change func(*hosting, int)) func() Overview {
 	return func() Overview {
 		v := NewView(h.nodes)
 		v.setCensus(&h.Census)
-		return v.Overview()
+		return v.checkedOverview()
 	}
 }
 
@@ -80,8 +80,8 @@ func TestFoldKeepsEachCauseAndCountsTheRest(t *testing.T) {
 	for _, f := range Fold(all) {
 		got = append(got, f.Text)
 	}
-	const want = "m0 m1 m2 9 more findings of this cause, about 9 machines (m3, m4, m5, m6, m7, …) " +
-		"node f node f node f node f node"
+	const want = "m0 m1 m2 9 more findings of this cause, about 9 machines (m3, m4, m5, m6, m7, …); " +
+		"--all prints each node f node f node f node f node"
 	if strings.Join(got, " ") != want {
 		t.Errorf("got %q", got)
 	}

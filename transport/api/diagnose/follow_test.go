@@ -39,7 +39,7 @@ func TestFindingNamesTheCauseThatItFollowsFrom(t *testing.T) {
 			h := hostingOf(2)
 			c.change(h)
 			var got []string
-			for _, f := range h.view().Findings() {
+			for _, f := range h.view().checkedFindings() {
 				got = append(got, strings.TrimSuffix(f.Cause+"<"+f.Follows, "<"))
 				if f.Guide != causeTable[f.Cause].page {
 					t.Errorf("%s has the guide %q", f.Cause, f.Guide)

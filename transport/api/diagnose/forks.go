@@ -122,9 +122,6 @@ func (a adviser) adviseToKeepOneSide(r *Replica) {
 		recoverFrom(leader)
 		return
 	default:
-		if silent := v.silent(); len(silent) > 0 {
-			f.advise(start(ids(silent)...))
-		}
 		recoverFrom(leader)
 	}
 	recoverFrom(r.ID)
@@ -151,7 +148,7 @@ func (a adviser) adviseToEmptyForked(id core.NodeID) {
 		r.Steps = slices.Concat([]Step{stop(id)}, saves, r.Steps)
 	}
 	if restores != nil {
-		r.Steps = slices.Concat(a.makeRoom(), r.Steps, []Step{awaitNode(id)}, restores)
+		r.Steps = slices.Concat(r.Steps, []Step{awaitNode(id)}, restores)
 	}
 	a.finding.Advise(r)
 }
@@ -173,8 +170,7 @@ func forkedMachines(v *View) (list []Finding) {
 		if a := newAdviser(v, &f); len(list) < maxAdvised && a.canReplace(m) {
 			a.adviseOnForkedMachine(m)
 		} else {
-			f.advise(seeOthers())
-			f.advise(askAgain("in a few seconds"))
+			f.advise(askAgain("in a few seconds, when the other findings are fixed"))
 		}
 		list = append(list, f)
 	}
@@ -196,11 +192,7 @@ func (a adviser) canReplace(m *machine) bool {
 func (a adviser) adviseOnForkedMachine(m *machine) {
 	name, forked, leader := m.group.Name, ids(m.forked()), m.Leader.ID
 	commits := m.spare(m.Answers) >= 0
-	if commits && len(forked) == 1 {
-		a.adviseToDrainForked(forked[0])
-	}
-	saves := append(a.makeRoom(), do(actStopClients, "stop the clients of machine %s until it is "+
-		"restored", name))
+	saves := []Step{do(actStopClients, "stop the clients of machine %s until it is restored", name)}
 	for _, id := range forked {
 		saves = append(saves, saveAndRestart(id, name)...)
 	}
@@ -213,7 +205,7 @@ func (a adviser) adviseOnForkedMachine(m *machine) {
 	if commits {
 		sides = append([]core.NodeID{leader}, forked...)
 	}
-	for _, id := range sides {
+	for _, id := range sides[:min(len(sides), MaxRemedies)] {
 		lost := m.membersBut(id)
 		if id == leader {
 			lost = forked
@@ -223,28 +215,9 @@ func (a adviser) adviseOnForkedMachine(m *machine) {
 	}
 }
 
-// adviseToDrainForked adds the remedy that replaces the forked replicas of a node while their
-// machines keep working, if each has a majority and another node to move to.
-func (a adviser) adviseToDrainForked(id core.NodeID) {
-	v := a.view
-	if !v.isMember(id) || slices.ContainsFunc(v.machines, func(m *machine) bool {
-		return isHolder(m.group, id) && (v.room() <= len(m.group.Replicas) || m.Tolerance() < 0)
-	}) {
-		return
-	}
-	lost := v.forkedOn(id)
-	a.finding.adviseLoss(when(ifChosen, nil, "you choose to keep the data of the leaders"),
-		Loss{lost, []core.NodeID{id}}, append(saveAndRestart(id, lost...),
-			run("raft-client cluster drain %d", id).saying("move its replicas away"))...)
-}
-
-// saveAndRestart returns the steps that save the replicas of some machines on a running node.
-func saveAndRestart(id core.NodeID, machines ...string) []Step {
-	steps := []Step{stop(id)}
-	for _, name := range machines {
-		steps = append(steps, saveStopped(id, name))
-	}
-	return append(steps, start(id), awaitNode(id))
+// saveAndRestart returns the steps that save the replica of a machine on a running node.
+func saveAndRestart(id core.NodeID, name string) []Step {
+	return []Step{stop(id), saveStopped(id, name), start(id), awaitNode(id)}
 }
 
 // saveStopped returns the command that saves a replica on a stopped node. It saves the whole log,

@@ -30,7 +30,7 @@ func TestForkedMachineHasOneFindingAndARemedyForEachSide(t *testing.T) {
 	} {
 		h := newHosting()
 		h.forkMachine(c.forked...)
-		found := h.view().Findings()
+		found := h.view().checkedFindings()
 		if len(found) != 1 || found[0].Cause != "other_entries" || len(found[0].Remedies) != len(c.kept) {
 			t.Fatalf("forked %v: got %+v", c.forked, found)
 		}
@@ -99,7 +99,7 @@ func TestRecoveryOfAMachineSavesEachLogAfterARejoin(t *testing.T) {
 	h := newHosting()
 	v := h.view()
 	var f Finding
-	adviseToRecoverMachine(newAdviser(v, &f), v.machine("m0"), []core.NodeID{1, 2})
+	newAdviser(v, &f).adviseToRecoverMachine(v.machine("m0"), []core.NodeID{1, 2})
 	r, all := f.Remedies[0], []core.NodeID{1, 2, 3}
 	if save := r.Steps[0]; !slices.Equal(r.Loses.Nodes, all) || !slices.Equal(save.Nodes, all) ||
 		save.Act != actCopyData || !slices.Contains(save.Command, "--to-end") {

@@ -85,7 +85,7 @@ func failingCalls(v *View) (list []Finding) {
 			do(actFixService, "have the service give it a final answer; it is held when its idempotency "+
 				"key gets old"))
 		f.adviseIf(when(ifChosen, nil, "the script can do without its answer"),
-			do(actDecideCalls, "delete the request with raft-client calls drop; the service may have "+
+			do(actDecideCalls, "delete the request with tidelock calls drop; the service may have "+
 				"carried it out"))
 		list = append(list, f)
 	}

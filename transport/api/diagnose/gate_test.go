@@ -34,7 +34,7 @@ func gateOf(t *testing.T, v *View, cause string) string {
 	t.Helper()
 	found, _ := adviceOn(v, cause)
 	if len(found) == 0 {
-		t.Fatalf("got %+v, want %s", v.Findings(), cause)
+		t.Fatalf("got %+v, want %s", v.checkedFindings(), cause)
 	}
 	for _, r := range found[0].Remedies {
 		if at := slices.IndexFunc(r.Steps, Step.isGate); at >= 0 {
@@ -112,7 +112,7 @@ func TestNoWarningAdvisesARestartWithoutTheGate(t *testing.T) {
 	for _, c := range problems {
 		w := healthyNodes()
 		c.wrong(w)
-		for _, f := range NewView(w).Findings() {
+		for _, f := range NewView(w).checkedFindings() {
 			for _, r := range f.Remedies {
 				for i, s := range r.Steps {
 					restarts := strings.Contains(s.Text, "restart ")
@@ -149,7 +149,7 @@ func TestMachineIsFragileIfItShouldTolerateAFailure(t *testing.T) {
 	} {
 		h := hostingOf(2)
 		c.change(h)
-		if got := fmt.Sprint(h.view().Overview().Fragile); got != c.want {
+		if got := fmt.Sprint(h.view().checkedOverview().Fragile); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}

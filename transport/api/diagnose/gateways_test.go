@@ -32,7 +32,7 @@ func TestGatewayAnswersForItsCluster(t *testing.T) {
 		{"it reaches no leader [error gateway]", []Node{relayed(healthy[1])}},
 		{"it reaches no leader [error gateway]", []Node{alone}},
 	} {
-		s := NewView(c.nodes).Overview()
+		s := NewView(c.nodes).checkedOverview()
 		var causes []string
 		for _, f := range s.Findings {
 			causes = append(causes, f.Severity, f.Cause)
@@ -46,7 +46,7 @@ func TestGatewayAnswersForItsCluster(t *testing.T) {
 	}
 }
 
-func TestNodeWithoutANameMayBeStopped(t *testing.T) {
+func TestSilentNodeWithoutANameIsDown(t *testing.T) {
 	for _, isSilent := range []bool{true, false} {
 		nodes := healthyNodes()
 		nodes[2].Status.Peers[0].HeardMS = 9000
@@ -54,9 +54,10 @@ func TestNodeWithoutANameMayBeStopped(t *testing.T) {
 			silent(nodes, 3)
 		}
 		nodes[0].Status.Peers[1].Error = "dial tcp: lookup node3: no such host"
-		f := NewView(nodes).Findings()[0]
-		if f.Cause != "unresolved_name" || strings.HasPrefix(f.Next[0], "start node 3") != isSilent {
-			t.Errorf("silent: %v; got %+v", isSilent, f)
+		all := NewView(nodes).checkedFindings()
+		f := all[len(all)-1]
+		if f.Cause != "unresolved_name" || (f.Follows == "down") != isSilent {
+			t.Errorf("silent: %v; got %+v", isSilent, all)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -40,87 +41,57 @@ func (r *Replica) mayBeSpare() bool {
 	return r.Group == nil && r.Member != nil && r.Member.Role == "learner" && r.Member.Alive
 }
 
-// explainHealing adds what a leader with discovery does about a member that is down.
-func (v *View) explainHealing(f *Finding, r *Replica) {
+// explainHealing adds what a leader with discovery does about a member that is down. It reports
+// whether the cluster needs another host for the vote or the replicas of that member.
+func (v *View) explainHealing(f *Finding, r *Replica) (needsHost bool) {
 	if v.Leader == nil || v.Leader.Node.discovery() == nil {
-		return
+		return false
 	}
-	if !v.Heals() {
-		f.saw("the leader has --replace-after 0, so the node keeps its vote and its replicas")
-		return
+	switch spares := v.sparesFor(r); {
+	case !v.Heals():
+		f.saw("the leader has --replace-after 0, so no spare takes its place")
+		return false
+	case !r.isVoter():
+	case len(spares) > 0:
+		f.saw("the leader gives its vote to a spare (%s)", names(spares))
+	case slices.ContainsFunc(v.Replicas, (*Replica).mayBeSpare):
+	case len(v.spares()) > 0:
+		f.saw("there is no spare in a suitable zone, so no node can take its place")
+		return true
+	default:
+		f.saw("there is no spare, so no node can take its place")
+		return true
 	}
-	isVoteSafe := v.explainVote(f, r)
-	at := slices.IndexFunc(v.silentNodes(), func(n core.SilentNode) bool { return n.Node == r.ID })
-	switch {
-	case at < 0 && v.census != nil && v.isListedDown(r.ID) && v.isPlacedOn(r.ID):
-		f.saw("the leader reports no healing: one of version 0.7 moves none of the replicas, and by " +
-			"default moves a vote only after 5 minutes")
-		if next := v.healingSuccessor(); next != nil {
-			f.adviseIf(hostsGone(r.ID), run("raft-client cluster transfer %d", next.ID).
-				saying("let a voter of a later version lead, which moves the replicas"))
-		}
-	case at < 0:
-	case len(v.silentNodes()[at].Stuck) == 0 && isVoteSafe:
-		f.adviseIf(hostsGone(r.ID), do(actWait, "wait until its replicas have moved; removing the "+
-			"node only saves that time"))
-	}
+	return v.stuckCauseOf(r.ID) != ""
 }
 
-// healingSuccessor returns a voter that would heal in place of a leader of version 0.7, or nil.
-func (v *View) healingSuccessor() *Replica {
-	canHeal := func(r *Replica) bool { return r.supports(core.LevelExactDrops) } // both came in 0.8
-	if canHeal(v.Leader) || v.Leader.Group.FeatureLevel < core.LevelParallelMoves {
-		return nil
-	}
-	for _, r := range v.Voters {
-		if r.Group == nil || !canHeal(r) || !v.stores(r) || r.Member.Barred {
-			continue
-		}
-		if d := r.Node.discovery(); d != nil && !d.ReplacesNone {
-			return r
+// stuckCauseOf returns why the replicas of a silent node cannot move, if a new host would help.
+func (v *View) stuckCauseOf(id core.NodeID) string {
+	for _, n := range v.silentNodes() {
+		for _, s := range n.Stuck {
+			if n.Node == id && stuckCauses[s.Cause].needsHost {
+				return s.Cause
+			}
 		}
 	}
-	return nil
+	return ""
+}
+
+// startReplacement returns the act of adding a host that can take the place of a silent member.
+func (v *View) startReplacement(r *Replica) Step {
+	step := startNew()
+	if r.isVoter() {
+		step = v.startNewBeside(v.votersWithout(r))
+	}
+	if needs := stuckCauses[v.stuckCauseOf(r.ID)].host; needs != "" {
+		step.Text += "; the host needs " + needs
+	}
+	return step
 }
 
 // supports reports whether the program of a member is known to support a feature level.
 func (r *Replica) supports(level core.FeatureLevel) bool {
 	return r.Member != nil && max(r.Member.FeatureLevel, r.Member.NewestLevel) >= level
-}
-
-// explainVote adds what becomes of the vote of a member that is down. It returns false if
-// the member has a vote that no spare can take.
-func (v *View) explainVote(f *Finding, r *Replica) bool {
-	const when = "after 10 s of silence, unless --replace-after sets another time"
-	switch spares := v.sparesFor(r); {
-	case !r.isVoter():
-		f.saw("it is no voter of %s, and is a spare again if it returns", core.DefaultMachine)
-	case len(spares) > 0:
-		f.saw("the leader gives its vote to a spare (%s) %s", names(spares), when)
-	case slices.ContainsFunc(v.Replicas, (*Replica).mayBeSpare):
-		f.saw("the leader gives its vote to a learner without --learner %s", when)
-	default:
-		lack := "no spare"
-		if len(v.spares()) > 0 {
-			lack += " in a suitable zone"
-		}
-		f.saw("there is %s; with one, the leader gives it the vote %s", lack, when)
-		f.adviseIf(hostsGone(r.ID), v.startNewBeside(v.votersWithout(r)))
-		return false
-	}
-	return v.Leader.Node.discovery().Unreplaced == "" || !r.isVoter()
-}
-
-// isPlacedOn reports whether a machine that is ready has a replica on a node.
-func (v *View) isPlacedOn(id core.NodeID) bool {
-	all, _ := v.placedOn(id)
-	return all != nil
-}
-
-// isListedDown reports whether the directory of the census lists a node as down.
-func (v *View) isListedDown(id core.NodeID) bool {
-	n, _ := v.census.Directory.Node(id)
-	return n.Down
 }
 
 var causeHealing = declareCause(cause{
@@ -147,8 +118,7 @@ func healing(v *View) (list []Finding) {
 		} else {
 			f.saw("%d under way; no further move begins once node %d answers", n.Moving, n.Node)
 		}
-		gate := v.gate(&f)
-		f.advise(gate.as(actWait).saying("wait; %s", gate.Text))
+		f.advise(askAgain("when the replicas have moved, and stop no other node until then"))
 		list = append(list, f)
 	}
 	return list
@@ -162,19 +132,19 @@ var causeCannotHeal = declareCause(cause{
 
 // stuckCauses explains each cause of core.StuckReplicas.
 var stuckCauses = map[string]struct {
-	text string
-	host string // what a new host needs to take the replicas; empty: none helps
+	text      string
+	needsHost bool   // a new host can take the replicas
+	host      string // what that host needs; empty: nothing
 }{
-	core.StuckSingle:     {"there is no other replica to copy", ""},
-	core.StuckNoMajority: {"no majority of the replicas answers", ""},
-	core.StuckLevel:      {"the feature level is too low", ""},
-	core.StuckNoNode:     {"each other node is silent, is drained or has a replica", "any host"},
-	core.StuckZone: {"each free node would give its zone a majority",
-		"a host in the zone of the silent node, or in a new zone"},
-	core.StuckNoLibrary: {"each free node lacks a library of the script",
-		"a host whose binary has the libraries"},
-	core.StuckNoRoom: {"each free node lacks disk space or memory",
-		"a host with enough disk space and memory"},
+	core.StuckSingle:     {"there is no other replica to copy", false, ""},
+	core.StuckNoMajority: {"no majority of the replicas answers", false, ""},
+	core.StuckLevel:      {"the feature level is too low", false, ""},
+	core.StuckNoNode:     {"each other node is silent, is drained or has a replica", true, ""},
+	core.StuckZone: {"each free node would give its zone a majority", true,
+		"the zone of the silent node, or a new zone"},
+	core.StuckNoLibrary: {"each free node lacks a library of the script", true, "that library"},
+	core.StuckNoRoom: {"each free node lacks disk space or memory", true,
+		"enough disk space and memory"},
 }
 
 // cannotHeal detects the replicas of silent nodes that cannot move.
@@ -184,44 +154,22 @@ func cannotHeal(v *View) (list []Finding) {
 			continue
 		}
 		f, total := finding(Warning, causeCannotHeal, []*Replica{{ID: n.Node}}, ""), 0
-		f.advise(start(n.Node))
 		for _, s := range n.Stuck {
 			total += s.Count
-			v.explainStuck(&f, n.Node, s)
+			for _, g := range s.Groups {
+				if m := v.byGroup[g]; m != nil {
+					f.include(m.group.Name, nil)
+				}
+			}
+			// A later version may have other causes.
+			f.saw("%s: %s", count(s.Count, "machine"), cmp.Or(stuckCauses[s.Cause].text, s.Cause))
 		}
 		f.Text = fmt.Sprintf("%s on node %d cannot move to another node", count(total, "replica"), n.Node)
+		f.advise(start(n.Node))
+		if v.isMember(n.Node) && v.stuckCauseOf(n.Node) != "" {
+			f.adviseIf(hostsGone(n.Node), v.startReplacement(v.find(n.Node)))
+		}
 		list = append(list, f)
 	}
 	return list
-}
-
-// explainStuck adds the evidence and the remedy for some replicas on a silent node.
-func (v *View) explainStuck(f *Finding, id core.NodeID, s core.StuckReplicas) {
-	var shown []string
-	for _, g := range s.Groups {
-		if m := v.byGroup[g]; m != nil {
-			shown = append(shown, m.group.Name)
-			f.include(m.group.Name, nil)
-		}
-	}
-	if len(shown) < s.Count {
-		shown = append(shown, "…")
-	}
-	c, isKnown := stuckCauses[s.Cause]
-	if !isKnown { // the leader runs a later version
-		c.text = s.Cause
-	}
-	f.saw("%s (%s): %s", count(s.Count, "machine"), listed(shown), c.text)
-	if c.host == "" {
-		f.adviseIf(hostsGone(id), seeOthers())
-		return
-	}
-	for _, g := range s.Groups {
-		if m := v.byGroup[g]; m != nil {
-			v.adviseToEndDrains(f, m.group, s.Cause == core.StuckZone)
-		}
-	}
-	step := startNew()
-	step.Text += "; choose " + c.host
-	f.adviseIf(hostsGone(id), step)
 }

@@ -43,7 +43,7 @@ func (c healingCase) check(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := withDeadLearners(1)
 		c.change(h)
-		r := h.view().Report()
+		r := h.view().checkedReport()
 		var causes []string
 		for _, f := range r.Findings {
 			causes = append(causes, f.Severity+" "+f.Cause)
@@ -64,7 +64,7 @@ func TestDeadLearnerWithoutReplicasIsNoError(t *testing.T) {
 	for name, c := range map[string]healingCase{
 		"one": {func(*hosting) {}, mild, []string{"; 1 silent learner;", "cluster remove 4"}},
 		"sixty": {func(h *hosting) { *h = *withDeadLearners(60) }, mild,
-			[]string{"60 silent learners", "node 8, …", "remove 4 5 6"}},
+			[]string{"60 silent learners", "node 4 and 59 more", "remove 4 5 6"}},
 		"a dropped machine": {func(h *hosting) {
 			h.changed(1, directory.Dropped, time.Hour).Removed = []directory.Removal{{Node: 4}}
 		}, mild, nil},
@@ -79,7 +79,7 @@ func TestDeadLearnerWithoutReplicasIsNoError(t *testing.T) {
 		"it holds a replica": {func(h *hosting) {
 			h.Directory.Groups[1].Holders = []core.NodeID{4}
 			h.nodes[0].Status.Peers = nil
-		}, "error down", []string{"version 0.7 moves none"}},
+		}, "error down", []string{"cluster remove 4"}},
 		"fixed ids": {func(h *hosting) {
 			h.nodes[0].Status.Peers = nil
 			for _, n := range h.nodes {
@@ -102,7 +102,7 @@ func TestReportSaysWhatHeals(t *testing.T) {
 	zone := []core.StuckReplicas{{Cause: core.StuckZone, Count: 1, Groups: []core.GroupID{11}}}
 	for name, c := range map[string]healingCase{
 		"soon": {reports(core.SilentNode{MovesInMS: 240_000}), "error down, warning healing",
-			[]string{"2 replicas from node 4 to other nodes in 4m0s", "wait until its replicas"}},
+			[]string{"2 replicas from node 4 to other nodes in 4m0s", "when the replicas have moved"}},
 		"now": {reports(core.SilentNode{Moving: 1}), "error down, warning healing",
 			[]string{"1 under way"}},
 		"off": {func(h *hosting) {
@@ -111,9 +111,9 @@ func TestReportSaysWhatHeals(t *testing.T) {
 		}, "error down", []string{"--replace-after 0"}},
 		"in part": {reports(core.SilentNode{Stuck: zone}),
 			"error down, warning healing, warning cannot_heal",
-			[]string{"moves 1 replica", "1 machine (m1): each free node", "zone of the silent node"}},
+			[]string{"moves 1 replica", "1 machine: each free node", "zone of the silent node"}},
 		"one replica": {func(h *hosting) { h.only(1, 2) }, "warning learner_gone",
-			[]string{hazardFew + ": machine m1"}},
+			[]string{"machine m1 has fewer than three"}},
 	} {
 		t.Run(name, c.check)
 	}

@@ -67,22 +67,15 @@ func (s *side) ids() (list []core.NodeID) {
 	return list
 }
 
-// namesBeside is namesOf for the nodes that answer.
-func (s *side) namesBeside(other *side) string { return s.namesOf(s.ids(), other) }
-
-// namesOf names some nodes of a history. If an id means another node in another history, it adds
-// their endpoints, or the addresses of the members that do not answer.
-func (s *side) namesOf(nodes []core.NodeID, other *side) string {
+// namesBeside names the nodes of a history that answer. If an id means another node in another
+// history, it adds their endpoints.
+func (s *side) namesBeside(other *side) string {
 	if !s.sharesIDWith(other) {
-		return nodeNames(nodes)
+		return nodeNames(s.ids())
 	}
 	var list []string
-	for _, id := range nodes {
-		at := string(s.addrOf(id))
-		if i := slices.Index(s.ids(), id); i >= 0 {
-			at = s.nodes[i].Endpoint
-		}
-		list = append(list, fmt.Sprintf("node %d at %s", id, at))
+	for _, n := range s.nodes {
+		list = append(list, fmt.Sprintf("node %d at %s", n.ID, n.Endpoint))
 	}
 	return strings.Join(list, ", ")
 }
@@ -156,8 +149,8 @@ func (v *View) describeSide(s, other *side) string {
 		text += ", in the cluster " + clusterName(s.told)
 	}
 	if s.newest == nil {
-		return text + ", where access control refuses this client: to see what it holds, ask why " +
-			"again with a token of that history"
+		return text + ", where access control refuses this client: to see what it holds, use a " +
+			"token of that history"
 	}
 	leader, g := "no leader", s.newest.Group
 	if s.isLed() {
@@ -240,67 +233,15 @@ func (a adviser) adviseToKeepEither(one, other *side) {
 	a.adviseToKeep(other, one)
 }
 
-// adviseToKeep adds the remedies that continue one history, and set another aside. All nodes of the
+// adviseToKeep adds the remedy that continues one history, and sets another aside. All nodes of the
 // other stop first, because an empty node would follow a leader of either.
 func (a adviser) adviseToKeep(kept, other *side) {
 	aside := do(actSetAside, "stop %s; move each data directory away, and keep it: tidelock log "+
 		"show reads it", other.namesBeside(kept)).at(other.ids()...)
-	advise := func(also string, steps ...Step) {
-		a.finding.adviseLoss(when(ifKept, kept.ids(), "you keep history %v, that of %s%s", kept.history(),
-			kept.namesBeside(other), also), Loss{Nodes: other.ids()}, append([]Step{aside}, steps...)...)
+	next := askAgain("for the steps that bring those hosts back, or recover the kept nodes")
+	if len(kept.Voters) == 0 {
+		next = do(actLogIn, "run tidelock cluster why again with a token of that history")
 	}
-	counts := func(r *Replica) bool { return r.Group != nil && kept.diskProblem(r) == "" }
-	switch {
-	case len(kept.Voters) == 0:
-		advise("", do(actLogIn, "ask why again with a token of that history"))
-	case kept.isLed() || kept.spare(counts) >= 0:
-		advise("", kept.refill(other)...)
-	default:
-		absent := ids(slices.DeleteFunc(slices.Clone(kept.Voters), counts))
-		advise(fmt.Sprintf(", and a majority still has its directories (look for unmounted volumes on "+
-			"%s)", kept.namesOf(absent, other)),
-			do(actPutBack, "mount or put back those directories, and start their nodes as before; start "+
-				"no node on an empty directory").at(absent...), askAgain("when they run"))
-		survivors := ids(kept.answeringMembers())
-		names, plan := kept.namesOf(survivors, other), planRecovery(survivors)
-		if kept.sharesIDWith(other) { // a step with a command names its hosts by their ids
-			plan[0].Text = strings.TrimSuffix("that is "+names+"; "+plan[0].Text, "; ")
-		}
-		advise(fmt.Sprintf(", and no majority has its directories any more, even with the volumes of %s",
-			kept.namesOf(absent, other)),
-			append([]Step{
-				do(actStop, "stop %s", names).at(survivors...),
-				do(actCopyData, "keep a copy of the data directory of %s", names).at(survivors...),
-			}, plan...)...)
-	}
-}
-
-// refill returns the steps that bring the hosts of another history into one with a majority.
-func (s *side) refill(other *side) (steps []Step) {
-	var through []string
-	for _, r := range s.answeringMembers() {
-		through = append(through, fmt.Sprintf("%d=%s", r.ID, r.Member.Addr))
-	}
-	hasStrangers := false
-	for _, id := range other.ids() {
-		// With discovery, ids are given out, so only the same address shows the host of a member.
-		isHostUnknown := s.discovers(id) && other.addrOf(id) == ""
-		if !s.isMember(id) || s.isNamesake(id, other) || isHostUnknown {
-			hasStrangers = true
-			continue
-		}
-		step := do(actStartEmpty, "start node %d on an empty directory, without --peers, but with",
-			id).at(id).without("--peers").with("--join %s", strings.Join(through, ","))
-		if s.told.Cluster != other.told.Cluster {
-			step.Flags = append(step.Flags, "--cluster", clusterName(s.told))
-		}
-		steps = append(steps, step)
-	}
-	if hasStrangers {
-		add := addNode().saying("add each remaining host with an id that was never used, and start it " +
-			"as this prints")
-		add.Command = append(add.Command, "--endpoints", endpoints(s.answeringMembers()))
-		steps = append(steps, add)
-	}
-	return steps
+	a.finding.adviseLoss(when(ifKept, kept.ids(), "you keep history %v, that of %s", kept.history(),
+		kept.namesBeside(other)), Loss{Nodes: other.ids()}, aside, next)
 }

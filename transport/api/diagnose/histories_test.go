@@ -20,7 +20,7 @@ type scenario struct {
 
 func (s scenario) check(t *testing.T) {
 	v := NewView(s.change(healthyNodes()))
-	r := v.Report()
+	r := v.checkedReport()
 	var causes []string
 	text := r.Headline + "\n"
 	for _, f := range r.Findings {
@@ -30,7 +30,7 @@ func (s scenario) check(t *testing.T) {
 	for _, n := range r.Notes {
 		text += fmt.Sprintln(n.Text, n.Next)
 	}
-	for _, row := range v.Overview().Nodes {
+	for _, row := range v.checkedOverview().Nodes {
 		text += fmt.Sprintln("row", row.Node, row.Role, row.Problems)
 	}
 	t.Log(text)
@@ -74,9 +74,9 @@ func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 		"two empty nodes and an old one": {
 			func(w []Node) []Node { return apart(w, core.History{ID: 7}, core.History{ID: 5}) },
 			"error other_history",
-			[]string{"on node 1, node 2, has 3 voters and a leader", "entries up to 900; 4096 bytes",
-				"1970-01-01T00:00:01Z", "mount or put back", "tidelock recover DIR --survivors 3 --plan",
-				"start node 3 on an empty directory", "--join 1=h:1,2=h:2"}, []string{"--all"},
+			[]string{"on nodes 1 and 2, has 3 voters and a leader", "entries up to 900; 4096 bytes",
+				"1970-01-01T00:00:01Z", "that of node 3", "stop nodes 1 and 2; move", "stop node 3; move"},
+			[]string{"--all"},
 		},
 		"a node alone": {
 			func(w []Node) []Node {
@@ -84,7 +84,7 @@ func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 				g.Role, g.Leader, g.Members = "leader", 3, g.Members[2:]
 				return w
 			}, "error other_history",
-			[]string{"cluster add ID HOST:PORT --endpoints 3=e:3", "--join 1=h:1,2=h:2"},
+			[]string{"that of node 3", "that of nodes 1 and 2"},
 			[]string{"tidelock recover"},
 		},
 		"a backup that was restored as node 1 on two hosts": {
@@ -102,7 +102,7 @@ func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 		},
 		"a recovered cluster and an old node": {
 			func(w []Node) []Node { return apart(w, core.History{ID: 7, After: 5}, core.History{ID: 5}) },
-			"error other_history", []string{"entries up to 900", "stop it permanently", "--survivors 3"},
+			"error other_history", []string{"entries up to 900", "stop it permanently", "that of node 3"},
 			nil,
 		},
 		"a restored cluster and an old node": {
@@ -110,13 +110,13 @@ func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 				w[2].Status.Cluster, w[0].Status.ClusterName = 8, "second"
 				return apart(w, core.History{ID: 7, After: 5}, core.History{ID: 5})
 			}, "error wrong_cluster",
-			[]string{"old hosts have returned", "stop node 3 permanently", "--survivors 3"}, nil,
+			[]string{"old hosts have returned", "stop node 3 permanently", "that of node 3"}, nil,
 		},
 		"two old nodes and one after two restores": {
 			func(w []Node) []Node {
 				return apart(w, core.History{ID: 5}, core.History{ID: 9, After: 7, Earlier: 5})
 			}, "error no_quorum, error other_history",
-			[]string{"old hosts have returned", "stop node 1, node 2 permanently"}, nil,
+			[]string{"old hosts have returned", "stop nodes 1 and 2 permanently"}, nil,
 		},
 		"the old node refuses the client": {
 			func(w []Node) []Node {
@@ -125,7 +125,7 @@ func TestEitherOfTwoHistoriesCanBeKept(t *testing.T) {
 				w[0].Status.Peers[1].Error = "the logs have different histories"
 				return w
 			}, "error denied, error other_history",
-			[]string{"access control refuses", "that of node 3", "a token of", "--join 1=h:1,2=h:2"}, nil,
+			[]string{"access control refuses", "that of node 3", "a token of", "that of nodes 1 and 2"}, nil,
 		},
 	} {
 		t.Run(name, s.check)
@@ -161,15 +161,11 @@ func TestNodeIsNotTakenForItsNamesakeInAnotherHistory(t *testing.T) {
 	}{
 		"all new nodes answer": {namesakes(healthyNodes(), 1, 2, 3), []string{"node 3 at e:13; move"}},
 		"only the namesake":    {namesakes(healthyNodes(), 3), []string{"stop node 3 at e:13; move"}},
-		"one old node": {
-			alone,
-			[]string{"volumes on node 1 at h:1, node 3 at h:3", "stop node 2 at e:2\n",
-				"that is node 2 at e:2"},
-		},
+		"one old node":         {alone, []string{"stop node 2 at e:2 permanently"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			text := ""
-			for _, f := range NewView(c.nodes).Findings() {
+			for _, f := range NewView(c.nodes).checkedFindings() {
 				if f.Cause == "other_history" {
 					text += strings.Join(f.Next, "\n") + "\n"
 				}
@@ -195,29 +191,14 @@ func TestRelatedHistoryIsAnErrorWithoutItsAnswer(t *testing.T) {
 		},
 		"a descendant that only discovery reaches": {
 			func(w []Node) []Node { return seeing(w, core.DiscoveredNode{History: 9, After: 7}) },
-			"error other_history", []string{"are old hosts", "stop node 1"}, []string{"stop node 2 at old"},
+			"error other_history", []string{"are old hosts", "stop nodes 1, 2"},
+			[]string{"stop node 2 at old"},
 		},
 		"a separate cluster that only discovery reaches": {
 			func(w []Node) []Node { return seeing(w, core.DiscoveredNode{History: 9}) }, "", nil, nil,
 		},
 	} {
 		t.Run(name, s.check)
-	}
-}
-
-func TestOldHostsMayHaveForkedTheBackups(t *testing.T) {
-	for name, returned := range map[string]func([]Node) []Node{
-		"seen": func(w []Node) []Node { return seeing(w, core.DiscoveredNode{History: 5}) },
-		"asked": func(w []Node) []Node {
-			return apart(w, core.History{ID: 7, After: 5}, core.History{ID: 5})
-		},
-	} {
-		advice := []string{"permanently", "tidelock restore URL --plan", "new --backup URL"}
-		t.Run(name, scenario{returned, "error other_history", nil, advice[1:]}.check)
-		t.Run(name+" with backups", scenario{func(w []Node) []Node {
-			w[0].Status.Backup = &core.BackupStatus{Destination: "s3://b"}
-			return returned(w)
-		}, "error other_history", advice, nil}.check)
 	}
 }
 
@@ -231,7 +212,7 @@ func TestSwappedTransportIsBlamedAlone(t *testing.T) {
 	for name, s := range map[string]scenario{
 		"one node": {
 			func(w []Node) []Node { return run(w, "tcp", "tcp", "grpc") }, "error wrong_transport",
-			[]string{"restart node 3 as before, but with: --transport tcp\n"}, []string{"recover"},
+			[]string{"restart node 3 with --transport tcp,"}, []string{"recover"},
 		},
 		"no leader is left": {
 			func(w []Node) []Node {

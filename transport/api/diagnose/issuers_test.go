@@ -31,7 +31,7 @@ func TestNodeWithoutFreshKeysIsNamed(t *testing.T) {
 		}
 		nodes[1].Status.Issuers[0].Keys = c.keys
 		var got []string
-		for _, f := range NewView(nodes).Findings() {
+		for _, f := range NewView(nodes).checkedFindings() {
 			got = append(got, fmt.Sprintf("%s %s%v %v", f.Severity, f.Cause, f.Nodes, f.Evidence))
 		}
 		if strings.Join(got, "\n") != c.want {

@@ -214,7 +214,7 @@ func wrongPort(v *View) (list []Finding) {
 		if v.isLed() {
 			f.advise(readdress(r))
 		}
-		f.advise(v.withJoin(r, v.listenAtAddress(r, r.listenHost())))
+		f.advise(v.listenAtAddress(r))
 		list = append(list, f)
 	}
 	return list
@@ -229,19 +229,22 @@ func (a adviser) adviseOnAddress(r *Replica) {
 		return
 	}
 	f.saw("its address cannot be changed while there is no leader")
-	host, _, _ := splitAddress(string(r.Member.Addr))
-	move := a.view.listenAtAddress(r, host).saying("stop what listens at that "+
-		"address, and restart node %d on its data, on the host that has the address, with", r.ID)
+	move := a.view.listenAtAddress(r)
+	move.Text = "stop what listens at that address; on the host that has it, " + move.Text
 	f.adviseIf(when(ifChosen, []core.NodeID{r.ID}, "no other member needs the address %s",
-		r.Member.Addr), a.view.withJoin(r, move))
+		r.Member.Addr), move)
 }
 
-// withJoin adds --join to a step that moves a member to its address, unless its own log is known to
-// have that address. With --peers, it would refuse to start at another than the first.
-func (v *View) withJoin(r *Replica, move Step) Step {
-	others := v.join(r.ID)
-	if others == "" || v.discovers(r.ID) || r.Group != nil && slices.ContainsFunc(r.Group.Members,
-		func(m core.MemberStatus) bool { return m.ID == r.ID && m.Addr == r.Member.Addr }) {
+// listenAtAddress returns the act of restarting a member at its address. That needs --join, unless
+// its own log is known to have the address: with --peers, it starts only at its first one.
+func (v *View) listenAtAddress(r *Replica) Step {
+	if len(r.transports()) > 1 || v.discovers(r.ID) { // --listen has further addresses
+		return do(actReconfigure, "restart node %d so that it listens for peers at %s", r.ID,
+			r.Member.Addr).at(r.ID)
+	}
+	move, others := reconfigure(r.ID, "--listen %s", r.Member.Addr), v.join(r.ID)
+	knowsAddress := r.Group != nil && !r.hasOldAddressOf(r) && len(r.Group.Members) > 0
+	if others == "" || knowsAddress {
 		return move
 	}
 	move.Text += " these flags, and without --peers"
@@ -272,8 +275,8 @@ func readdress(r *Replica) Step {
 func (v *View) explained(a, b *Replica) bool {
 	for _, o := range v.brokenLinks() {
 		if (o.to == a && (b == nil || o.from == b) || o.to == b && o.from == a) &&
-			(o.lacksTLS() || o.aboutCertificates() || o.unresolved != "" ||
-				b != nil && (o.refused() || o.isMisaddressed())) {
+			(o.lacksTLS() || o.aboutCertificates() ||
+				b != nil && (o.unresolved != "" || o.refused() || o.isMisaddressed())) {
 			return true
 		}
 	}
@@ -420,13 +423,12 @@ func unresolvedName(v *View) (list []Finding) {
 }
 
 // nameFinding returns the finding about a name that does not resolve. That of a container or a pod
-// exists only while it runs.
+// exists only while it runs, so the finding may follow from down.
 func (v *View) nameFinding(o brokenLink) Finding {
 	to, name := o.to, o.unresolved
 	f := to.finding(Error, causeUnresolvedName, "node %d is expected at %s, and the name %s does not "+
 		"resolve", to.ID, to.Member.Addr, name)
 	if to.Group == nil {
-		f.Text += "; it does not answer here either, and a container that is stopped has no name"
 		f.advise(start(to.ID))
 	}
 	f.advise(look("getent hosts "+operand(name), name).at(o.from.ID),

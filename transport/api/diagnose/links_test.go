@@ -107,7 +107,7 @@ func TestWhyTellsStatesOfTLSApart(t *testing.T) {
 			withCertificates(w, year, 3)
 			listening(w, "optional", false, 3)
 			cut(w, 1, 3, "dial: i/o timeout", "dial: i/o timeout")
-		}, "partition[1 3] tls_optional[3]", "first give certificates to node 1, node 2"},
+		}, "partition[1 3] tls_optional[3]", "first give certificates to nodes 1 and 2"},
 		"foreign certificate in the mode optional": {func(w []Node) {
 			withCertificates(w, year, 1, 3)
 			listening(w, "optional", false, 1, 3)
@@ -138,7 +138,7 @@ func TestWhyNodesDoNotHearEachOther(t *testing.T) {
 			cut(w, 1, 2, foreign, foreign)
 			cut(w, 1, 3, foreign, foreign)
 			cut(w, 2, 3, foreign, foreign)
-		}, "wrong_certificate[1 2 3]", "node 1, node 2, node 3 and others refuse"},
+		}, "wrong_certificate[1 2 3]", "nodes 1, 2 and 3 and others refuse"},
 		"expired, and still connected": {func(w []Node) {
 			withCertificates(w, year, 1, 2, 3)
 			w[1].Status.Certificates[0].Error = "has expired at noon"
@@ -163,7 +163,7 @@ func TestWhyNodesDoNotHearEachOther(t *testing.T) {
 		"no name of one that is away": {func(w []Node) {
 			silent(w, 3)
 			w[0].Status.Peers[1].Error = unknown
-		}, "unresolved_name[3]", "raft-client cluster address 3 HOST:PORT"},
+		}, "down[3] unresolved_name[3]", "start node 3 as before"},
 		"a name that is a command": {func(w []Node) {
 			cut(w, 1, 3, "lookup a;b\x1b: no such host", "")
 		}, "unresolved_name[3]", `getent hosts $'a\073b\033'`},
@@ -211,7 +211,7 @@ func checkLinks(t *testing.T, cases map[string]linkCase) {
 		c.wrong(w)
 		var found []string
 		text := ""
-		for _, f := range NewView(w).Findings() {
+		for _, f := range NewView(w).checkedFindings() {
 			text += fmt.Sprintln(f.Text, f.Evidence, f.Next)
 			if f.Cause != "no_leader" {
 				found = append(found, fmt.Sprint(f.Cause, f.Nodes))
@@ -233,7 +233,7 @@ func TestNodesOutOfReachAreNotDead(t *testing.T) {
 		if got := v.Summary(); got != "3 voters, led by node 1, which is unreachable from here" {
 			t.Errorf("without %v: got %s", hidden, got)
 		}
-		findings := v.Findings()
+		findings := v.checkedFindings()
 		isKnown := len(hidden) == 1
 		if Healthy(findings) != isKnown || len(findings) != len(hidden) || v.Tolerance() < 0 {
 			t.Errorf("without %v: got %d to spare, %+v", hidden, v.Tolerance(), findings)

@@ -17,7 +17,7 @@ func TestWhySaysWhyNoScriptIsInstalled(t *testing.T) {
 		g.Unready, g.UnreadyCause = "no script is installed yet", core.UnreadyNoScript
 	}
 	w[0].Status.Logged = []core.LoggedProblem{{Text: "node 3 lacks library words", Part: "script"}}
-	got := NewView(w).Findings()
+	got := NewView(w).checkedFindings()
 	if len(got) != 1 || got[0].Cause != "not_serving" || got[0].Severity != Error ||
 		!strings.Contains(got[0].Text, "library words") {
 		t.Errorf("got %+v", got)
@@ -28,22 +28,12 @@ func TestSymptomHasTheLoggedErrorsAsEvidence(t *testing.T) {
 	w := healthyNodes()
 	w[0].Status.Logged = []core.LoggedProblem{{Text: "sending", Peer: 2}, {Text: "other"}}
 	w[1].Status.Logged = []core.LoggedProblem{{Text: "no room"}, {Text: "other", Machine: "m"}}
-	if got := NewView(w).Findings(); len(got) != 0 {
+	if got := NewView(w).checkedFindings(); len(got) != 0 {
 		t.Errorf("errors that are over: got %+v", got)
 	}
 	groupOf(&w[1]).Unready = "it is behind"
-	got := fmt.Sprint(NewView(w).Findings()[0].Evidence)
+	got := fmt.Sprint(NewView(w).checkedFindings()[0].Evidence)
 	if got != "[it is behind node 1 logged 0s ago: sending node 2 logged 0s ago: no room]" {
-		t.Errorf("got %s", got)
-	}
-}
-
-func TestClusterWithoutLeaderIsToldOfRecoverAll(t *testing.T) {
-	w := healthyNodes()
-	for i := range w {
-		groupOf(&w[i]).Role, groupOf(&w[i]).Leader = "follower", 0
-	}
-	if got := fmt.Sprint(NewView(w).Findings()[0].Next); !strings.Contains(got, "recover --all") {
 		t.Errorf("got %s", got)
 	}
 }

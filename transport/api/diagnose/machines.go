@@ -14,7 +14,7 @@ import (
 // maxNamed bounds the machines that the text or the evidence of a finding names.
 const maxNamed = 5
 
-// maxAdvised bounds the machines for which a finding has remedies. The others follow once those are
+// maxAdvised bounds the machines for which a finding has commands. The others follow once those are
 // cured.
 const maxAdvised = 3
 
@@ -23,13 +23,13 @@ func (v *View) withMachines(own []Finding) []Finding {
 	if v.surveyErr != nil {
 		f := finding(Error, causeSurveyFailed, nil, "no machine but %s was checked", core.DefaultMachine)
 		f.saw("%v", v.surveyErr)
-		if errors.Is(v.surveyErr, errOutsider) {
+		switch {
+		case errors.Is(v.surveyErr, errOutsider):
 			f.advise(askAtAll())
-		}
-		if core.IsDenied(v.surveyErr) {
+		case core.IsDenied(v.surveyErr):
 			f.advise(do(actLogIn, "ask again as a user who may list the machines"))
 		}
-		f.adviseToAskAgain("in a few seconds")
+		f.advise(askAgain("in a few seconds"))
 		return append(own, f)
 	}
 	if v.census == nil {
@@ -37,7 +37,6 @@ func (v *View) withMachines(own []Finding) []Finding {
 	}
 	more := v.apply(surveyRules(own)) // it changes own
 	all := slices.Concat(own, more)
-	v.prepareUpgrades(all)
 	return append(all, v.replicasNotReady(all)...)
 }
 
@@ -136,8 +135,8 @@ func ids(list []*Replica) (all []core.NodeID) {
 func (m *machine) lacksQuorum() (away VoterSet, text string) {
 	for what, h := range m.voterSets() {
 		if there, away := m.partition(h); len(there) < h.Majority() && !m.isUnknown {
-			return away, fmt.Sprintf("%d of %s, a majority of %d is needed; without %s", len(there),
-				count(len(h), what), h.Majority(), names(away))
+			return away, fmt.Sprintf("%s, and a write needs %d; it lacks %s",
+				reachable(len(there), len(h), what), h.Majority(), names(away))
 		}
 	}
 	return nil, ""
@@ -175,8 +174,9 @@ func machinesWithoutQuorum(v *View) []Finding {
 		f.add(m.group.Name, ids(away), "%s", text)
 		all = append(all, shortage{m, away})
 	}
-	newAdviser(v, &f.Finding).adviseOnMachines(all)
-	return f.end("no quorum: too few replicas of %s answer here", nil)
+	return f.end("too few replicas of %s are reachable, so requests fail", func(string) {
+		newAdviser(v, &f.Finding).adviseOnMachines(all)
+	})
 }
 
 // machine returns the machine with a name, or nil.
@@ -230,20 +230,24 @@ func machinesWithoutLeader(v *View) []Finding {
 	return slices.Concat(f.end("no leader for %s, although a majority answers", func(string) {
 		var all []shortage
 		for _, name := range f.Machines {
-			m := v.machine(name)
-			if m.spare(m.counts) >= 0 {
-				f.adviseToAskAgain("in a second")
-			} else {
+			if m := v.machine(name); m.spare(m.counts) < 0 {
 				all = append(all, shortage{m, slices.DeleteFunc(slices.Clone(m.Voters), m.counts)})
 			}
+		}
+		if all == nil {
+			f.advise(askAgain("in a second"))
+			return
 		}
 		newAdviser(v, &f.Finding).adviseOnMachines(all)
 	}), empty.end("the replicas of %s that answer are empty: their data is lost, or on other nodes",
 		func(name string) {
 			m := v.machine(name)
-			newAdviser(v, &empty.Finding).adviseOnMachine(m, m.Replicas)
+			newAdviser(v, &empty.Finding).adviseOnMachines([]shortage{{m, m.Replicas}})
 		}))
 }
+
+// counts reports whether a replica of a machine answers, and has its vote.
+func (m *machine) counts(r *Replica) bool { return r.Group != nil && m.diskProblem(r) == "" }
 
 // explanation returns the finding that says why a node takes no part, or nil. One about this node
 // alone is preferred.
@@ -293,24 +297,26 @@ func (v *View) weakened(own []Finding) (list []Finding) {
 	for _, id := range slices.Sorted(maps.Keys(fails)) {
 		f := fails[id]
 		list = append(list, f.end(fmt.Sprintf("node %d does not participate in %%s", id),
-			func(name string) {
-				if m := v.machine(name); !v.isMember(id) && m.Leader != nil {
-					v.adviseOnVacancy(&f.Finding, m, id)
-				}
-				f.advise(describe(name), askAgain("later"))
-				switch {
-				case !v.isMember(id) || v.room() <= len(v.machine(name).group.Replicas):
-					f.adviseIf(persists(), do(actSeeOthers, "see the other findings: a machine replaces a "+
-						"replica only while it has a majority"))
-				case v.forkedOn(id) != nil: // a drain would delete writes
-					f.adviseIf(persists(), seeOthers())
-				default:
-					f.adviseIf(persists(), run("raft-client cluster drain %d", id).
-						saying("move its replicas away"))
-				}
-			})...)
+			func(name string) { v.adviseOnAbsence(&f.Finding, v.machine(name), id) })...)
 	}
 	return list
+}
+
+// adviseOnAbsence adds the remedies for a replica that takes no part in its machine.
+func (v *View) adviseOnAbsence(f *Finding, m *machine, id core.NodeID) {
+	isVacant := !v.isMember(id) && m.Leader != nil
+	if isVacant && !v.hasRoomFor(m) {
+		f.advise(addNode())
+		return
+	}
+	f.advise(describe(m.group.Name), askAgain("later"))
+	canDrain := v.isMember(id) && v.room() > len(m.group.Replicas)
+	switch {
+	case isVacant:
+		f.adviseIf(persists(), addNode())
+	case canDrain && v.forkedOn(id) == nil: // a drain would delete the writes of a fork
+		f.adviseIf(persists(), run("raft-client cluster drain %d", id).saying("move its replicas away"))
+	}
 }
 
 // absence returns why a voter of a machine takes no part, or nothing. isOwnFault says that the
@@ -364,19 +370,18 @@ func notSurveyed(v *View) []Finding {
 	if len(f.Machines) > 0 {
 		f.Text += quote.Sprintf(", and no leader of %s has answered", machineNames(f.Machines))
 	}
-	f.adviseToAskAgain("in a few seconds")
+	f.advise(askAgain("in a few seconds"))
 	return []Finding{f}
 }
 
 // byMachine applies machineRules, and merges the findings that have a common cause.
 func (v *View) byMachine() (list []Finding) {
-	at, scripts := map[string]int{}, map[string]ScriptID{}
+	at := map[string]int{}
 	for _, m := range v.machines {
 		for _, f := range m.apply(machineRules) {
 			key := f.mergeKey(m.group.Name)
-			scripts[m.group.Name] = v.scriptOf(m).script
 			if f.cause().isOfScript {
-				key += scripts[m.group.Name].label()
+				key += v.scriptOf(m).script.label()
 			}
 			if _, ok := at[key]; !ok {
 				at[key], list = len(list), append(list, f)
@@ -397,7 +402,6 @@ func (v *View) byMachine() (list []Finding) {
 			f.onMachine(f.Machines[0])
 		}
 	}
-	v.adviseByPattern(list, scripts)
 	return list
 }
 

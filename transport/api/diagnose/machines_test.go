@@ -121,8 +121,8 @@ var machineCases = map[string]struct {
 		h.Directory.Groups[2].Removed = []directory.Removal{{Node: 1}, {Node: 2}}
 		h.kill(3)
 	}, "machine_no_quorum down", -1, []string{
-		"machine m2 cannot commit", "m2: 0 of 1 voter", "start node 3 as before",
-		"only after an empty start or the removal of node 3", "!machine drop", "!cluster recover"}},
+		"machine m2 cannot commit", "m2: no voter is", "start node 3 as before",
+		"restore BACKUP --plan   then: raft-client cluster remove 3 --force", "!cluster recover"}},
 	"no leader": {func(h *hosting) { h.replica(1, 1).Role = "candidate" },
 		"machine_no_leader", -1, []string{"no leader for machine m1", "node 1 is candidate in term 4"}},
 	"replicas that do not open": {func(h *hosting) {
@@ -175,14 +175,7 @@ var machineCases = map[string]struct {
 			&directory.Group{ID: 30, Name: "s", State: directory.Ready, Replicas: []core.NodeID{4}})
 	}, "machine_no_quorum replica_fails removed", -1, []string{"the only copy of machine s",
 		"node 4 was removed from the cluster", "!start ", "!cluster recover", "!delete its",
-		"snapshot save s-from-node-4.snap --on-machine s --from 4", "!gives up"}},
-	"a removed node has not applied its only copy": {func(h *hosting) {
-		h.removed(30, "s")
-		h.outside[0].Replicas[0].AppliedIndex--
-		h.Directory.Groups = append(h.Directory.Groups,
-			&directory.Group{ID: 30, Name: "s", State: directory.Ready, Replicas: []core.NodeID{4}})
-	}, "machine_no_quorum replica_fails removed", -1, []string{"keep its data",
-		"only if no newer or intact copy of the data of node 4 is left; this gives up"}},
+		"stop node 4, and keep", "!gives up"}},
 	"a removed node has nothing that is needed": {func(h *hosting) { h.removed(10, "m0") },
 		"removed", 1, []string{"delete its data directory if you wish"}},
 	"a removed node has an unlisted replica": {func(h *hosting) { h.removed(30, "s") },
@@ -250,7 +243,7 @@ var machineCases = map[string]struct {
 		h.kill(1)
 		h.kill(2)
 	}, "no_quorum down down machine_no_quorum", -1, []string{
-		"; 7 machines (m0, m1, m2, m3, m4, …) cannot commit", "start node 1, node 2 as",
+		"; 7 machines (m0, m1, m2, m3, m4, …) cannot commit", "start nodes 1 and 2 as",
 		"!recover --on-machine"}},
 	"the backup directory is gone": {func(h *hosting) {
 		h.schedule(1, 2, 3)
@@ -260,7 +253,7 @@ var machineCases = map[string]struct {
 			h.replica(i, n.ID).Backup = &core.BackupStatus{Destination: fmt.Sprint(i), Error: "gone"}
 		}
 	}, "backup_fails", 0, []string{
-		"backups of node 1, node 2, node 3 to file:///b fail, also for 3 machines (m0, m1, m2) [gone]"}},
+		"backups of nodes 1, 2 and 3 to file:///b fail, also for 3 machines (m0, m1, m2) [gone]"}},
 	"too few zones": {func(h *hosting) {
 		h.Directory.Nodes = []directory.Node{
 			{ID: 1, Zone: "a"}, {ID: 2, Zone: "a"}, {ID: 3, Zone: "b"}, {ID: 4, Zone: "b"},
@@ -284,7 +277,7 @@ var machineCases = map[string]struct {
 		}
 		h.replica(0, 2).AppliedTime, h.replica(1, 2).AppliedTime = 30e9, 3601e9
 		h.replica(2, 1).LogTime = 3601e9 // by the clock of its leader alone
-	}, "log_ahead", 1, []string{"the log of machine m1 is ahead", "--reset-time"}},
+	}, "log_ahead", 1, []string{"the log of machine m1 is ahead", "timedatectl"}},
 	"a schedule is stalled": {func(h *hosting) {
 		h.replica(3, 1).Timers = core.TimerStatus{Stalled: "bill", StalledUntil: 86_400_000}
 	}, "schedule_stalled", 1, []string{"until 1970-01-02", "timers skip bill --on-machine m3"}},
@@ -314,7 +307,7 @@ func TestFindingsAboutMachines(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHosting()
 				c.change(h)
-				o := h.view().Overview()
+				o := h.view().checkedOverview()
 				var causes []string
 				for _, f := range o.Findings {
 					causes = append(causes, f.Cause)
@@ -344,7 +337,7 @@ func TestFailedSurveyIsAnError(t *testing.T) {
 			}
 			return []byte(reply), nil
 		})
-		r := v.Report()
+		r := v.checkedReport()
 		if r.Healthy || r.Findings[0].Cause != "survey_failed" || fmt.Sprint(asked) != "[e:1 e:2]" {
 			t.Errorf("asked %v, got %+v", asked, r)
 		}
@@ -359,7 +352,7 @@ func TestElectionDuringSurveyIsNoFinding(t *testing.T) {
 			h.replica(0, 1).Role, roles = roles[0], roles[1:]
 			return directory.Encode(h.Census), nil
 		})
-		if f := v.Findings(); len(f) > 0 {
+		if f := v.checkedFindings(); len(f) > 0 {
 			t.Errorf("got %+v", f)
 		}
 	})
@@ -372,7 +365,8 @@ func TestClusterWithoutMachinesShowsNothingNew(t *testing.T) {
 	})
 	h := newHosting()
 	h.Census = directory.Census{Directory: &directory.Directory{}}
-	if r := h.view().Report(); r.Headline != "3 voters, tolerates 1 failure" || len(r.Findings) > 0 {
+	r := h.view().checkedReport()
+	if r.Headline != "3 voters, tolerates 1 failure" || len(r.Findings) > 0 {
 		t.Errorf("got %+v", r)
 	}
 }

@@ -22,7 +22,7 @@ func memoryLow(v *View, r *Replica) *Finding {
 			"on, machines cannot grow there", r.ID)
 		f.explainMemory(r.ID, m)
 		v.adviseRelief(&f, r.ID)
-		f.advise(look("raft-client machine list"), addMemory(r.ID))
+		f.advise(addMemory(r.ID))
 	case m.SoftLimitBytes > 0 && m.UsedBytes > m.SoftLimitBytes:
 		f = r.finding(Warning, causeMemoryLow, "node %d uses more memory than GOMEMLIMIT: the garbage "+
 			"collector slows it down", r.ID)
@@ -59,16 +59,7 @@ func (v *View) lacksMemory(g *core.GroupStatus) Finding {
 	f.explainMemory(full.ID, v.statusOf(full.ID).Memory)
 	v.adviseRelief(&f, full.ID)
 	f.advise(addMemory(full.ID))
-	hasEvents, hasOnlyKept := adviseOnEvents(&f, g), adviseOnKept(&f, g)
-	if !hasOnlyKept && (!hasEvents || g.Size > g.EventBytes/8) {
-		f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"),
-			do(actFixScript, "delete them; writes resume at once"))
-	}
-	if g.Name != "" {
-		v.adviseToMakeRoom(&f, full.ID)
-		f.adviseLoss(when(ifChosen, nil, "the machine is no longer needed"),
-			Loss{Machines: []string{g.Name}}, dropMachine(g.Name))
-	}
+	f.adviseToShrink(g)
 	return f
 }
 

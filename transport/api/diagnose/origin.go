@@ -50,14 +50,14 @@ func differ(a, b core.HistoryID) bool { return a != 0 && b != 0 && a != b }
 
 var (
 	causeWrongCluster = declareCause(cause{
-		name: "wrong_cluster", severity: Error, subject: subjectMembers,
-		page:    "docs/reference/cli.md#raft-node",
-		meaning: "A node has another `--cluster`.",
+		name: "wrong_cluster", severity: errorOrWarning, subject: subjectMembers,
+		page: "docs/operate/recover.md#split-brain-two-histories",
+		meaning: "A node has another `--cluster`. It is a warning if only an outdated endpoint leads " +
+			"to a separate cluster.",
 	})
 	causeOtherHistory = declareCause(cause{
 		name: "other_history", severity: Error, subject: subjectDamage,
-		page:           "docs/operate/recover.md#split-brain-two-histories",
-		excludesCopies: true,
+		page: "docs/operate/recover.md#split-brain-two-histories",
 		meaning: "A node's log is from before a restore or recovery, from a second restore, or from " +
 			"another cluster.",
 	})
@@ -166,13 +166,7 @@ func (v *View) otherHistory(n *Node) Finding {
 				f.saw("it has a leader, node %d: writes that it acknowledges are not in this cluster, and "+
 					"only tidelock log show prints them once it is stopped", g.Leader)
 			}
-			_, dependent := v.placedOn(n.ID)
-			if n.Group() != nil && (dependent != nil || v.surveyErr != nil || v.Leader == nil) {
-				newAdviser(v, &f).adviseOnRemoved(&Replica{ID: n.ID, Node: n, Group: n.Group()})
-			} else {
-				stop := do(actRetire, "stop it permanently, and keep its data directory").at(n.ID)
-				f.advise(append([]Step{stop}, v.checkForFork()...)...)
-			}
+			f.advise(do(actRetire, "stop it permanently, and keep its data directory").at(n.ID))
 			return f
 		}
 	}
@@ -195,8 +189,8 @@ var (
 	causeSetBack = declareCause(cause{
 		name: "set_back", severity: Error, subject: subjectDamage,
 		page:      "docs/operate/recover.md#an-older-copy-of-its-directory",
-		isSymptom: true, fitsCopies: true,
-		meaning: "A node's data directory is an older copy.",
+		isSymptom: true,
+		meaning:   "A node's data directory is an older copy.",
 	})
 	causeRunsTwice = declareCause(cause{
 		name: "runs_twice", severity: Error, subject: subjectMembers,
@@ -232,8 +226,7 @@ func (a adviser) adviseOnRefusal(refusal string, r *Replica) {
 	switch id := r.ID; refusal {
 	case trouble.WrongCluster:
 		f.advise(reconfigure(id, "--cluster NAME").saying("restart node %d with the --cluster of the "+
-			"other nodes",
-			id))
+			"other nodes", id))
 	case trouble.WrongVersion:
 		f.advise(update(id))
 	case trouble.WrongNode, trouble.SameNode:
@@ -241,15 +234,12 @@ func (a adviser) adviseOnRefusal(refusal string, r *Replica) {
 	case trouble.OtherHistory:
 		a.adviseOnHistory(id)
 	case trouble.SetBack:
-		a.adviseToPutBack(id, nil)
-		f.adviseIf(disksLost(id), do(actStop, "stop node %d", id).at(id),
-			run("tidelock rejoin DIR").at(id), start(id))
+		a.adviseOnOlderCopy(id, false)
 	case trouble.RunsTwice:
 		f.advise(do(actRetire, "stop one of the two processes that run as node %d", id).at(id))
 	case trouble.OtherMachine:
 		f.advise(reconfigure(id, "--machine NAME").saying("restart node %d with the --machine of the "+
-			"other nodes",
-			id))
+			"other nodes", id))
 	case trouble.NotVerified:
 		f.advise(do(actRenew, "give node %d a certificate that names it", id).at(id))
 	}

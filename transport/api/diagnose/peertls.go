@@ -50,8 +50,7 @@ func (o *brokenLink) lacksTLS() bool {
 
 var causeTLSMismatch = declareCause(cause{
 	name: "tls_mismatch", severity: errorOrWarning, subject: subjectNetwork,
-	page:           "docs/operate/tls.md#turn-it-on-in-a-running-cluster",
-	excludesCopies: true,
+	page: "docs/operate/tls.md#turn-it-on-in-a-running-cluster",
 	meaning: "Only one side of a connection has TLS. It can be a warning if only this client " +
 		"is affected.",
 })
@@ -77,16 +76,13 @@ func tlsMismatch(v *View) []Finding {
 	if slices.Contains(plain, v.Leader) || v.Leader == nil && len(strict) < len(plain) {
 		f = finding(Error, causeTLSMismatch, strict, "TLS is required by %s, and the others have no TLS",
 			names(strict))
-		for _, r := range strict {
-			f.advise(reconfigure(r.ID, "--transport.tls.mode optional").saying("until all nodes have "+
-				"certificates, restart node %d with", r.ID))
-		}
+		f.advise(do(actReconfigure, "until all nodes have certificates, restart %s with",
+			names(strict)).at(f.Nodes...).with("--transport.tls.mode optional"))
 	} else {
 		f = finding(Error, causeTLSMismatch, plain, "there is no TLS on %s, and the others require it",
 			names(plain))
-		for _, r := range plain {
-			f.advise(reconfigure(r.ID, tlsFlags))
-		}
+		f.advise(do(actReconfigure, "restart %s as before, but with", names(plain)).at(f.Nodes...).
+			with(tlsFlags))
 	}
 	f.saw("with TLS: %s; without: %s", names(strict), names(plain))
 	for _, o := range links {

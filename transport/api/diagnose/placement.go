@@ -16,9 +16,6 @@ const (
 	slowFor    = 10 * time.Minute // otherwise: a large state has to be copied
 )
 
-// fullVoters is the number of voters from which on a node that is added stays a learner.
-const fullVoters = 5
-
 func byName(a, b *directory.Group) int { return strings.Compare(a.Name, b.Name) }
 
 // groups returns the groups of the directory in a state, in the order of their names.
@@ -102,16 +99,11 @@ func stuckMoves(v *View) []Finding {
 		return m.group.IsMoving() && !m.group.Cancelled && m.Leader != nil
 	})
 	return f.end("the move of %s is not finishing", func(name string) {
-		f.advise(describe(name), fixTheseNodes())
+		f.advise(describe(name), seeOthers())
 		if mayCancel {
 			f.adviseIf(persists(), run("raft-client cluster rebalance --cancel"))
 		}
 	})
-}
-
-// fixTheseNodes returns the act of curing the other findings about the nodes of a finding.
-func fixTheseNodes() Step {
-	return do(actSeeOthers, "fix the problems that the other findings report for these nodes")
 }
 
 var causeCreateStuck = declareCause(cause{
@@ -133,9 +125,9 @@ func stuckCreations(v *View) []Finding {
 		}
 	}
 	return f.end("the creation of %s is not finishing", func(name string) {
-		f.advise(describe(name), fixTheseNodes())
+		f.advise(describe(name), seeOthers())
 		f.adviseLoss(when(ifPersists, nil, "this persists, and its data are not needed"),
-			Loss{Machines: []string{name}}, dropMachine(name))
+			Loss{Machines: []string{name}}, describe(name), dropMachine(name))
 	})
 }
 
@@ -164,9 +156,7 @@ func stuckDrops(v *View) []Finding {
 	}
 	return f.end("old replicas of %s are not deleted", func(string) {
 		f.advise(start(f.Nodes...))
-		for _, id := range f.Nodes {
-			newAdviser(v, &f.Finding).adviseToRemove(id)
-		}
+		newAdviser(v, &f.Finding).adviseToRemove(f.Nodes[0])
 	})
 }
 
@@ -204,45 +194,25 @@ func unknownReplicas(v *View) []Finding {
 	return slices.Concat(
 		moved.end("old replicas of %s remain after a move; they are kept, and serve no client",
 			func(string) {
-				moved.saw("this follows when an earlier data directory is put back; after raft-client " +
+				moved.saw("this follows when an earlier data directory is put back; after tidelock " +
 					"cluster upgrade, the node deletes them")
-				newAdviser(v, &moved.Finding).adviseToReplace()
+				moved.adviseToReplace()
 			}),
 		f.end("the cluster does not list replicas of %s that nodes have; they are kept, and serve no "+
 			"client",
 			func(string) {
 				f.saw("an earlier data directory may have been put back, or a restore or a recovery of the " +
 					"cluster may have rolled the list of machines back")
-				newAdviser(v, &f.Finding).adviseToReplace()
+				f.adviseToReplace()
 			}))
 }
 
-// adviseToReplace adds the remedy for replicas that no command deletes: their node leaves. A node
-// is added only while one is missing, so the remedy may be repeated.
-func (a adviser) adviseToReplace() {
-	v, f := a.view, a.finding
-	id, needed := f.Nodes[0], when(ifChosen, nil, "the space is needed")
-	withRole := func(role string) int {
-		return slices.IndexFunc(v.Replicas, func(r *Replica) bool {
-			return r.Member != nil && r.Member.Role == role
-		})
-	}
-	leave := []Step{
+// adviseToReplace adds the remedy for replicas that no command deletes: their node leaves.
+func (f *Finding) adviseToReplace() {
+	id := f.Nodes[0]
+	f.adviseIf(when(ifChosen, nil, "the space is needed"), addNode(),
 		run("raft-client cluster drain %d", id), run("raft-client cluster remove %d", id),
-		do(actRetire, "stop node %d, and keep its data directory if the data are needed", id).at(id),
-	}
-	lacksVoter := len(v.Voters)%2 == 1 && slices.Contains(v.Voters, v.find(id))
-	switch learner := withRole("learner"); {
-	case withRole("joining") >= 0:
-		f.adviseToAskAgain("when the new node is a voter")
-	case lacksVoter && len(v.Voters) >= fullVoters && learner >= 0:
-		f.adviseIf(needed, slices.Insert(leave, 0,
-			run("raft-client cluster promote %d", v.Replicas[learner].ID))...)
-	case lacksVoter || !a.canDrain(id):
-		f.adviseIf(needed, addNode(), askAgain("for the steps that remove node "+fmt.Sprint(id)))
-	default:
-		f.adviseIf(needed, leave...)
-	}
+		do(actRetire, "stop node %d, and keep its data directory if the data are needed", id).at(id))
 }
 
 // hasRoomFor reports whether there are as many nodes as a machine has replicas.
@@ -271,20 +241,6 @@ func (v *View) placedOn(id core.NodeID) (all, dependent []string) {
 		}
 	}
 	return all, dependent
-}
-
-// canDrain reports whether each machine on a node has enough other nodes for its replicas.
-func (a adviser) canDrain(id core.NodeID) bool {
-	v := a.view
-	others := 0
-	for _, n := range v.census.Directory.Nodes {
-		if n.ID != id && !n.Draining && v.isMember(n.ID) {
-			others++
-		}
-	}
-	return !slices.ContainsFunc(v.machines, func(m *machine) bool {
-		return slices.Contains(m.group.Replicas, id) && len(m.group.Replicas) > others
-	})
 }
 
 // movedFrom returns the machine of a group if its leader confirms that a node is not a member, and

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -87,7 +88,7 @@ func (v *View) ownSummary() string {
 			count(len(v.Voters), "voter"))
 	}
 	if len(v.Voters) == 0 {
-		return "none of the answering nodes knows the members"
+		return v.withoutMembers()
 	}
 	if v.RemoteLeader != nil {
 		return fmt.Sprintf("%s, led by node %d, which is unreachable from here",
@@ -118,6 +119,29 @@ func (v *View) ownSummary() string {
 		text += "; " + count(len(w.gone), "silent learner")
 	}
 	return text
+}
+
+// withoutMembers is ownSummary if no answer names a voter.
+func (v *View) withoutMembers() string {
+	var list []string
+	for _, n := range v.Nodes {
+		if n.Status != nil {
+			return "the nodes that answer have not joined a cluster yet"
+		}
+		list = append(list, n.Endpoint)
+	}
+	return "no node answers at " + listed(list)
+}
+
+// reachable returns words such as "only 1 of 3 voters is reachable".
+func reachable(n, of int, what string) string {
+	switch n {
+	case 0:
+		return "no " + what + " is reachable"
+	case 1:
+		return fmt.Sprintf("only 1 of %s is reachable", count(of, what))
+	}
+	return fmt.Sprintf("only %d of %s are reachable", n, count(of, what))
 }
 
 // describeVoters says how many voters there are, and how many of them answer.
@@ -179,9 +203,7 @@ func nobodyAnswers(v *View) []Finding {
 	}
 	f.advise(askAtAll())
 	f.advise(do(actStart, "start the nodes as before, on the same data directories"))
-	f.adviseIf(when(ifRefuses, nil, "a node refuses to start"),
-		do(actFollowError, "do what its error says"))
-	f.adviseIf(persists(), do(actFixNetwork, "open the way from here to their client ports"))
+	f.adviseIf(persists(), do(actFixNetwork, "let this host reach their client ports"))
 	return []Finding{f}
 }
 
@@ -189,14 +211,12 @@ var causeNoQuorum = declareCause(cause{
 	name: "no_quorum", severity: Error, subject: subjectNodes,
 	page:         "docs/operate/recover.md#lost-quorum",
 	needsCluster: true,
-	fitsCopies:   true,
 	scope:        ofMachine,
 	meaning:      "No majority answers.",
 })
 
 func noQuorum(v *View) []Finding {
 	var lacks []string
-	var next []Step
 	away := map[*Replica]bool{}
 	for what, h := range v.voterSets() {
 		there, missing := v.partition(h)
@@ -206,15 +226,8 @@ func noQuorum(v *View) []Finding {
 		if len(h)-len(missing) >= h.Majority() {
 			continue
 		}
-		lacks = append(lacks, fmt.Sprintf("%d of %s, a majority of %d is needed", len(there),
-			count(len(h), what), h.Majority()))
-		lost := slices.DeleteFunc(slices.Clone(missing), func(r *Replica) bool {
-			return r.Member.Alive || v.foreign(r.ID) != nil || r.Node.waits()
-		})
-		if lack := h.Majority() - len(h) + len(missing); len(lost) >= lack {
-			next = append(next, start(ids(lost)...).saying("start any %d of %s as before, on the same "+
-				"data directory", lack, names(lost)))
-		}
+		lacks = append(lacks, fmt.Sprintf("%s, and a write needs %d",
+			reachable(len(there), len(h), what), h.Majority()))
 		for _, r := range missing {
 			away[r] = true
 		}
@@ -222,21 +235,17 @@ func noQuorum(v *View) []Finding {
 	if lacks == nil || v.RemoteLeader != nil {
 		return nil
 	}
-	sure := "nothing can be written"
-	if v.Leader == nil {
-		sure = "the others are unreachable from here, and nothing can be written unless they have a " +
-			"majority by themselves"
-	}
-	f := finding(Error, causeNoQuorum, v.sorted(away), "no quorum: %s; %s",
-		strings.Join(lacks, ", and "), sure)
+	f := finding(Error, causeNoQuorum, v.sorted(away), "%s", strings.Join(lacks, "; "))
 	for _, r := range v.sorted(away) {
 		f.saw("%s", v.describeAbsence(r))
 	}
-	if len(v.waiting) > 0 {
+	stopped := slices.DeleteFunc(v.sorted(away), func(r *Replica) bool {
+		return r.Member.Alive || v.foreign(r.ID) != nil || r.Node.waits()
+	})
+	if len(stopped) > 0 {
+		f.advise(start(ids(stopped)...))
+	} else if len(v.waiting) > 0 {
 		f.adviseIf(when(ifChosen, nil, "the waiting nodes were members"), mountVolumes())
-	}
-	for _, step := range next {
-		f.advise(step)
 	}
 	if v.waitsFor(core.WaitsForData) || slices.ContainsFunc(v.sorted(away), func(r *Replica) bool {
 		return r.Group != nil || v.foreign(r.ID) != nil
@@ -253,9 +262,8 @@ func (v *View) sorted(set map[*Replica]bool) []*Replica {
 	return slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool { return !set[r] })
 }
 
-// describeAbsence describes why a voter does not count towards a majority.
+// describeAbsence describes why a member does not count towards a majority.
 func (v *View) describeAbsence(r *Replica) string {
-	text := fmt.Sprintf("node %d does not answer its leader", r.ID)
 	stray := v.foreign(r.ID)
 	switch {
 	case stray != nil:
@@ -265,30 +273,46 @@ func (v *View) describeAbsence(r *Replica) string {
 		return fmt.Sprintf("node %d waits at %s, whose data path has changed", r.ID, r.Node.Endpoint)
 	case r.Node.waits():
 		return fmt.Sprintf("node %d has no data: it waits at %s", r.ID, r.Node.Endpoint)
-	case r.Member != nil && r.Member.Alive:
+	case r.Member.Alive:
 		return fmt.Sprintf("node %d answers its leader, but its vote does not count: it has a new "+
 			"disk, or other entries", r.ID)
 	case v.isDisplaced(r):
 		return v.describeDisplaced(r)
-	case r.Node == nil:
-		text = fmt.Sprintf("node %d: its client endpoint is unknown (--endpoints %d=HOST:PORT)",
-			r.ID, r.ID)
-	case r.Node.Err != nil:
-		text = fmt.Sprintf("node %d is unreachable from here: %s", r.ID, r.Node.Error)
+	}
+	text := fmt.Sprintf("node %d (%s) does not answer", r.ID, r.Member.Addr)
+	if ago := v.silenceOf(r.ID); ago > silence {
+		text = fmt.Sprintf("node %d (%s) has not answered for %v", r.ID, r.Member.Addr,
+			ago.Round(time.Second))
 	}
 	for _, o := range v.Replicas {
 		if peer := o.peer(r.ID); peer != nil && peer.Error != "" {
-			return text + fmt.Sprintf("; node %d cannot reach it either: %s", o.ID, peer.Error)
+			return text + ": " + peer.Error
 		}
 	}
-	return text
+	switch {
+	case r.Node == nil:
+		return text + fmt.Sprintf("; its client address is unknown (--endpoints %d=HOST:PORT)", r.ID)
+	case r.Node.Err != nil:
+		return text + ": " + r.Node.Error
+	}
+	return text + "; it runs, but its leader does not hear it"
+}
+
+// silenceOf returns how long ago a node that answers has last heard another, or zero if none has.
+func (v *View) silenceOf(id core.NodeID) (least time.Duration) {
+	for _, r := range v.answered() {
+		if ago, ever := r.Heard(id); ever && (least == 0 || ago < least) {
+			least = ago
+		}
+	}
+	return least
 }
 
 var causeNoLeader = declareCause(cause{
 	name: "no_leader", severity: Error, subject: subjectNodes,
-	page:         "docs/operate/troubleshoot.md#by-symptom",
-	needsCluster: true,
-	isSymptom:    true, fitsCopies: true,
+	page:           "docs/operate/troubleshoot.md#by-symptom",
+	needsCluster:   true,
+	isSymptom:      true,
 	sparesReplicas: true,
 	meaning:        "A majority answers, but has no leader.",
 })
@@ -301,15 +325,15 @@ func noLeader(v *View) []Finding {
 	voters := slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
 		return !r.isVoter()
 	})
-	f := finding(Error, causeNoLeader, voters, "a majority answers here, but there is no leader: an "+
-		"election is under way, or none succeeds")
+	f := finding(Error, causeNoLeader, voters, "there is no leader, although a majority is "+
+		"reachable: an election is under way, or none succeeds")
 	for _, r := range voters {
 		if r.Group != nil {
 			f.saw("node %d: %s in term %d, last entry %d%s", r.ID, r.Group.Role, r.Group.Term,
 				r.Group.LastIndex, reasonOf(r))
 		}
 	}
-	f.adviseToAskAgain("in a second")
+	f.advise(askAgain("in a second"))
 	if !slices.ContainsFunc(voters, func(r *Replica) bool {
 		return r.Group != nil && r.Group.LastIndex > 0
 	}) {

@@ -125,7 +125,7 @@ func machinesIn(all []ArchiveReach) (names []string) {
 // RestoreFirst returns the lines that a plan prints before a recovery with these comparisons.
 func RestoreFirst(all []ArchiveReach) []string {
 	return Remedy{If: when(ifChosen, nil, "no newer copy of the data is left"),
-		Steps: stepsBefore(all)}.lines()
+		Steps: stepsBefore(all)}.Lines()
 }
 
 // stepsBefore returns the steps that come before a recovery, or nil if the archive reaches no
@@ -191,110 +191,84 @@ func LocationOf(nodes []Node, census *directory.Census) (l Location) {
 // one, findings say that the archive may reach further.
 func (v *View) ReadArchiveWith(read func([]ArchiveReach)) { v.readArchive = read }
 
-// adviseToRestoreFirst compares the archive with the survivors before each remedy that continues
-// machines from their logs, and puts the restore before the remedy.
+// adviseToRestoreFirst compares the archive with the survivors if a remedy of a finding
+// continues machines from their logs. If the archive has more, its restore comes before that
+// remedy, or takes its place. If the archive may have more, the remedy begins with a test.
 func (v *View) adviseToRestoreFirst(f *Finding) {
-	var members []Node
-	for _, r := range v.answeringMembers() {
-		members = append(members, *r.Node)
+	at := slices.IndexFunc(f.Remedies, isRecovery)
+	if at < 0 {
+		return
 	}
-	at, remedies, isCompared := LocationOf(members, v.census), f.Remedies, map[string]bool{}
-	f.Remedies, f.Next = []Remedy{}, []string{}
-	for _, r := range remedies {
-		all := slices.DeleteFunc(v.reachesOf(r), func(c ArchiveReach) bool {
-			isMoot := at.URL == "" && c.Time == 0
-			return isCompared[c.Machine] || isMoot
-		})
-		for i := range all {
-			all[i].Location, isCompared[all[i].Machine] = at, true
-		}
-		if at.URL != "" && v.readArchive != nil {
-			v.readArchive(all)
-		}
-		f.Evidence = append(f.Evidence, DescribeReaches(all)...)
-		if at.URL != "" {
-			newAdviser(v, f).adviseOnArchive(r.If, all)
-		}
-		f.Advise(r)
+	recovery, all := f.Remedies[at], v.compareArchive(f.Remedies[at].Loses.Machines)
+	further := withReach(all, ReachFurther)
+	shown := slices.Concat(further, withReach(all, ReachUnknown))
+	if len(shown) == 0 {
+		shown = all[:min(len(all), 1)]
 	}
-}
-
-// adviseOnArchive adds the remedies that come before a recovery with some condition.
-func (a adviser) adviseOnArchive(c *Condition, all []ArchiveReach) {
-	v, steps, lagging := a.view, stepsBefore(all), withReach(all, ReachFurther)
-	withholdsLosses := len(v.refusers()) > 0 || v.isBlind() // see withholdLosses
+	f.Evidence = append(f.Evidence, DescribeReaches(shown)...)
+	steps := stepsBefore(all)
+	if steps == nil || all[0].URL == "" {
+		return
+	}
+	restore := Remedy{If: recovery.If, Loses: &Loss{Nodes: ids(v.Replicas)}, Steps: steps}
 	switch {
-	case steps == nil:
-	case len(lagging) > 0 && withholdsLosses:
 	case steps[len(steps)-1].Act == actRestore:
-		a.finding.adviseLoss(c, Loss{Nodes: ids(v.Replicas)}, steps...)
-	case len(lagging) == 0 || all[0].Machine == core.DefaultMachine || !v.isLed():
-		a.finding.advise(steps...)
+	case len(further) > 0 && all[0].Machine != core.DefaultMachine:
+		m, url := v.machine(further[0].Machine), further[0].URL
+		command := run("raft-client machine restore %s %s", m.group.Name, url).as(actRestore).
+			saying("restore the archive in place of a recovery")
+		restore.Loses = &Loss{[]string{m.group.Name}, union(m.group.Replicas, m.group.From...)}
+		restore.Steps = append([]Step{testArchive(url)}, newAdviser(v, f).replace(m, command)...)
 	default:
-		for _, r := range lagging {
-			a.adviseToRestoreMachine(c, v.machine(r.Machine), r.URL)
-		}
+		f.Remedies[at].Steps = append(steps, recovery.Steps...)
+		return
 	}
+	f.Remedies = slices.Insert(f.Remedies, at, restore)
+	f.Remedies = f.Remedies[:min(len(f.Remedies), MaxRemedies)]
 }
 
-// adviseToRestoreMachine adds the remedy that replaces a machine by its archive.
-func (a adviser) adviseToRestoreMachine(c *Condition, m *machine, url string) {
-	name, holders := m.group.Name, union(m.group.Replicas, m.group.From...)
-	steps := append([]Step{testArchive(url)}, a.makeRoom()...)
-	silent := slices.DeleteFunc(slices.Clone(holders), func(id core.NodeID) bool {
-		return !a.view.isMember(id) || a.view.Runs(id)
-	})
-	if len(silent) > 0 && holdUpDrop(m.group, silent) {
-		steps = append(steps, run("raft-client cluster remove "+
-			strings.ReplaceAll(commaList(silent), ",", " ")+" --force"))
-	}
-	restore := run("raft-client machine restore %s %s", name, url).as(actRestore).
-		saying("restore the archive in place of a recovery")
-	a.finding.adviseLoss(c, Loss{[]string{name}, holders},
-		append(steps, dropMachine(name), a.restoreMachine(m, restore))...)
+// isRecovery reports whether a remedy continues machines from the newest log of their survivors.
+// A choice between two sides of a fork is no such remedy.
+func isRecovery(r Remedy) bool {
+	isPlan := r.Steps[len(r.Steps)-1].Act == actPlan
+	return isPlan && r.Loses != nil && r.Loses.Machines != nil
 }
 
-// reachesOf returns the comparisons for the machines that a remedy continues from the newest log of
-// their survivors. A choice between two sides of a fork is not such a remedy.
-func (v *View) reachesOf(r Remedy) (all []ArchiveReach) {
-	continues := slices.ContainsFunc(r.Steps, func(s Step) bool {
-		return s.Act == actPlan || s.Act == actRetire
-	})
-	losesWrites := continues && r.Loses != nil && r.Loses.Machines != nil
-	isOfCopies := r.If != nil && r.If.Name == ifAllCopied
-	if !isOfCopies && !losesWrites {
-		return nil
+// compareArchive returns the comparisons for some machines. The default one stands for all.
+func (v *View) compareArchive(machines []string) (all []ArchiveReach) {
+	var members []Node
+	var logs []ArchiveReach
+	for _, s := range v.answeringMembers() {
+		history := cmp.Or(s.Node.history(), core.HistoryID(v.home))
+		members = append(members, *s.Node)
+		logs = append(logs, ReachOf(core.DefaultMachine, history, s.ID, s.Group))
 	}
-	isOfCluster := isOfCopies || slices.Contains(r.Loses.Machines, core.DefaultMachine)
+	isOfCluster := slices.Contains(machines, core.DefaultMachine)
 	if isOfCluster {
-		var logs []ArchiveReach
-		for _, s := range v.answeringMembers() {
-			history := cmp.Or(s.Node.history(), core.HistoryID(v.home))
-			logs = append(logs, ReachOf(core.DefaultMachine, history, s.ID, s.Group))
-		}
 		all = appendNewest(all, logs)
 	}
 	for _, m := range v.machines {
-		if isOfCluster || slices.Contains(r.Loses.Machines, m.group.Name) {
+		if isOfCluster || slices.Contains(machines, m.group.Name) {
 			all = appendNewest(all, v.logsOf(m))
 		}
+	}
+	at := LocationOf(members, v.census)
+	all = slices.DeleteFunc(all, func(r ArchiveReach) bool { return at.URL == "" && r.Time == 0 })
+	for i := range all {
+		all[i].Location = at
+	}
+	if at.URL != "" && v.readArchive != nil {
+		v.readArchive(all)
 	}
 	return all
 }
 
-// logsOf returns the comparison for each replica of a machine, also if it has yet to open, or is on
-// a former member.
+// logsOf returns the comparison for each replica of a machine, also if it has yet to open.
 func (v *View) logsOf(m *machine) (logs []ArchiveReach) {
-	add := func(id core.NodeID, g *core.GroupStatus) {
-		logs = append(logs, ReachOf(m.group.Name, m.group.History.ID, id, g))
-	}
 	for _, h := range v.census.Nodes {
 		if r := v.surveyed[replicaID{m.group.ID, h.Node}]; r != nil && isHolder(m.group, h.Node) {
-			add(h.Node, &r.GroupStatus)
+			logs = append(logs, ReachOf(m.group.Name, m.group.History.ID, h.Node, &r.GroupStatus))
 		}
-	}
-	for _, c := range newAdviser(v, nil).copiesOutside(m) {
-		add(c.node, &c.GroupStatus)
 	}
 	return logs
 }

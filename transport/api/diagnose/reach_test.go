@@ -88,7 +88,7 @@ func TestClusterIsRestoredOnlyIfTheDefaultMachineLags(t *testing.T) {
 	}
 	const test = `^if no newer copy .*drop nothing.*: tidelock restore file:///b --plan\n`
 	for reach, want := range map[string]string{
-		ReachNoFurther: `then restore machine lags in .*: raft-client cluster why$`,
+		ReachNoFurther: `then restore machine lags in .*: tidelock cluster why$`,
 		ReachFurther: `then stop all nodes\nthen save .*\(ahead, unsaved\).*--save FILE\n` +
 			`.*: tidelock restore file:///b$`,
 	} {

@@ -6,57 +6,11 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// unreadyRemedies has the remedies for each reason for which a replica does not serve, by
-// core.GroupStatus.UnreadyCause. They apply if no other finding explains the reason.
-var unreadyRemedies = map[string]func(f *Finding, id core.NodeID){
-	core.UnreadyRemoved:      restartNode,
-	core.UnreadyNotMember:    restartNode,
-	core.UnreadyOtherEntries: restartNode,
-	core.UnreadyAwaitsPeers:  awaitStart,
-	core.UnreadyNoScript:     awaitScript,
-	core.UnreadyReplaying:    awaitEntries,
-	core.UnreadyCatchingUp:   awaitEntries,
-	core.UnreadyForming:      awaitEntries,
-	core.UnreadyOtherHistory: awaitStart,
-	core.UnreadyBehind:       checkHost,
-	core.UnreadyLeaderSilent: checkHost,
-	core.UnreadyNoReplica:    checkHost,
-}
-
-// restartNode advises on a reason that has a finding of its own whenever the leader confirms it.
-func restartNode(f *Finding, id core.NodeID) {
-	f.advise(askAgain("in a few seconds"))
-	f.adviseIf(persists(), do(actFixHost, "restart node %d, so that it compares its log with that "+
-		"of the leader again", id).at(id))
-}
-
-func awaitStart(f *Finding, _ core.NodeID) { f.adviseToAskAgain("in a few seconds") }
-
-func awaitScript(f *Finding, id core.NodeID) {
-	f.advise(askAgain("in a few seconds"))
-	f.adviseIf(persists(), do(actFixHost, "check the load of the leader, which installs the script, "+
-		"and its network path to node %d", id).at(id))
-}
-
-func awaitEntries(f *Finding, id core.NodeID) {
-	f.advise(askAgain("in a few seconds"))
-	f.adviseIf(persists(), do(actFixHost, "if the applied entry does not advance, check the load of "+
-		"its host and its network path to the leader").at(id))
-}
-
-func checkHost(f *Finding, id core.NodeID) {
-	f.advise(askAgain("in a few seconds"))
-	f.adviseIf(persists(), do(actFixHost, "check the load of its host and its network path to the "+
-		"leader").at(id))
-}
-
-// adviseOnUnready adds the remedies for a replica that does not serve.
+// adviseOnUnready adds the remedies for a replica that does not serve for no known cause.
 func adviseOnUnready(f *Finding, r *Replica) {
-	if advise := unreadyRemedies[r.Group.UnreadyCause]; advise != nil {
-		advise(f, r.ID)
-	} else { // another version, or it knows no leader
-		checkHost(f, r.ID)
-	}
+	f.advise(askAgain("in a few seconds"))
+	f.adviseIf(persists(), do(actFixHost, "check the load of the host of node %d, and its network "+
+		"path to the leader", r.ID).at(r.ID))
 }
 
 // unready returns why requests at a replica would fail while its group has a leader, or nothing.

@@ -13,14 +13,11 @@ import (
 func TestEachReasonOfAReplicaHasAFinding(t *testing.T) {
 	source, err := os.ReadFile("../../../core/unready.go")
 	reasons := regexp.MustCompile(`Unready\w+ += "(\w+)"`).FindAllStringSubmatch(string(source), -1)
-	if err != nil || len(reasons) != len(unreadyRemedies) {
-		t.Fatalf("got %d reasons, %v; want %d", len(reasons), err, len(unreadyRemedies))
+	if err != nil || len(reasons) == 0 {
+		t.Fatalf("got %d reasons, %v", len(reasons), err)
 	}
 	for _, found := range reasons {
 		code := found[1]
-		if unreadyRemedies[code] == nil {
-			t.Errorf("%s has no remedy", code)
-		}
 		for cause, pick := range map[string]func(*hosting) *core.GroupStatus{
 			"not_ready":         func(h *hosting) *core.GroupStatus { return groupOf(&h.nodes[1]) },
 			"replica_not_ready": func(h *hosting) *core.GroupStatus { return &h.replica(0, 2).GroupStatus },

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
@@ -88,7 +89,10 @@ func (n *Node) hasExpiredAs(id core.NodeID) bool {
 func (v *View) refusers() (list []*Node) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		if r := v.find(n.ID); n.refuses() && (r == nil || r.Group == nil) {
+		isRepeated := n.ID == 0 && slices.ContainsFunc(v.Nodes, func(o Node) bool {
+			return o.ID != 0 && o.refuses() && strings.HasSuffix(n.Endpoint, "@"+o.Endpoint)
+		})
+		if r := v.find(n.ID); n.refuses() && !isRepeated && (r == nil || r.Group == nil) {
 			list = append(list, n)
 		}
 	}
@@ -153,18 +157,20 @@ func refused(v *View) (list []Finding) {
 			if n.outcome() != kind {
 				continue
 			}
-			f.saw("%s: %s", n.Endpoint, n.Error)
-			who = append(who, n.Endpoint)
-			if n.ID != 0 {
-				f.Nodes, who[len(who)-1] = append(f.Nodes, n.ID), fmt.Sprint("node ", n.ID)
+			f.saw("%s: %s", n.Endpoint, strings.TrimPrefix(n.Error, n.Endpoint+": "))
+			if n.ID == 0 {
+				who = append(who, n.Endpoint)
+			} else {
+				f.Nodes = union(f.Nodes, n.ID)
 			}
 			if kind == gotExpired || !v.vouchesFor(n.ID) {
 				f.Severity = Error
 			}
 		}
-		slices.Sort(f.Nodes)
+		if len(f.Nodes) > 0 {
+			who = append(who, nodeNames(f.Nodes))
+		}
 		if who != nil {
-			f.Nodes = slices.Compact(f.Nodes)
 			v.explainRefusal(&f, kind, listed(who))
 			list = append(list, f)
 		}
@@ -184,38 +190,35 @@ func (v *View) vouchesFor(id core.NodeID) bool {
 
 // explainRefusal sets the cause, the text and the remedies for some endpoints.
 func (v *View) explainRefusal(f *Finding, kind outcome, who string) {
-	say := func(c cause, why string) {
-		f.Cause = c.name
-		f.Text = fmt.Sprintf("%s could not be asked, but something runs there: %s", who, why)
-	}
-	renewAll := do(actRenew, "on the hosts of %s: put a valid certificate into the file of "+
-		"--api.tls.cert; it is read without a restart", who).at(f.Nodes...)
+	say := func(c cause, text string) { f.Cause, f.Text = c.name, fmt.Sprintf(text, who) }
+	renewAll := do(actRenew, "on the host of %s: put a valid certificate (tidelock certs node "+
+		"makes one) into the file of --api.tls.cert; it is read without a restart", who).at(f.Nodes...)
 	switch kind {
 	case gotDenied:
-		say(causeDenied, "access control does not accept this client")
+		say(causeDenied, "the credentials of this client are missing or refused at %s")
 		f.advise(do(actLogIn, "ask again with RAFT_TOKEN or --token-file, as a user who may read the "+
 			"status"))
 		f.adviseIf(persists(), do(actSeeOthers, "a node without a leader may not know a new token: "+
 			"use an older one, and see the other findings"))
 	case gotExpired:
-		say(causeWrongCertificate, "its certificate has expired, or is not valid yet")
+		say(causeWrongCertificate, "the certificate of %s has expired, or is not valid yet")
 		f.advise(renewAll)
 		f.adviseIf(persists(), do(actFixClock, "correct the clock of this host"))
 	case gotStranger:
-		say(causeWrongCertificate, "its certificate is from another CA, or for another name")
+		say(causeWrongCertificate, "the certificate of %s is from another CA, or for another name")
 		if len(v.answered()) == 0 {
 			f.advise(do(actAskThere, "ask again with the cluster's CA in --tls.ca, and the names "+
 				"of the certificates in --endpoints"))
 		}
 		f.advise(renewAll)
 	case gotAlert:
-		say(causeWrongCertificate, "it refuses the certificate of this client")
+		say(causeWrongCertificate, "the certificate of this client is refused at %s")
 		f.advise(do(actLogIn, "ask again with a valid certificate in --tls.cert and --tls.key"))
 	case gotOtherTLS:
-		say(causeTLSMismatch, "only one of it and this client uses TLS")
+		say(causeTLSMismatch, "only one side uses TLS between this client and %s")
 		f.advise(do(actAskThere, "ask again with --tls.ca if the node requires TLS, else without"))
 	case gotBusy:
-		say(causeAPIUnreachable, "it has no free capacity for another client")
+		say(causeAPIUnreachable, "there is no free capacity for another client at %s")
 		f.advise(do(actFixClients, "close some of its clients, or start it with a higher "+
 			"--api-connections").at(f.Nodes...))
 	}
@@ -255,8 +258,9 @@ func (v *View) withholdLosses(findings []Finding) {
 			continue
 		}
 		f.saw("some nodes could not be asked, so nothing is advised that gives up data")
-		f.Remedies = append(kept, Remedy{Steps: []Step{seeOthers()}})
-		f.rewrite(func(command []string) []string { return command })
+		if f.Remedies = kept; len(kept) == 0 {
+			f.advise(seeOthers())
+		}
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
@@ -49,7 +48,7 @@ func TestNodeThatRefusesIsNotCalledDown(t *testing.T) {
 			for i := range refusing {
 				w[i] = Ask(t.Context(), client, []Node{{Endpoint: w[i].Endpoint, ID: w[i].ID}})[0]
 			}
-			r := NewView(w).Report()
+			r := NewView(w).checkedReport()
 			if len(r.Findings) != 1 || r.Findings[0].Cause != c.cause || r.Healthy ||
 				len(r.Findings[0].Nodes) != refusing || !strings.HasSuffix(r.Headline, "state unknown") {
 				t.Errorf("%v from %d nodes: got %+v", c.err, refusing, r)
@@ -89,7 +88,7 @@ func TestNothingIsGivenUpWhileANodeRefuses(t *testing.T) {
 		if refuses {
 			h.nodes[1].Status, h.nodes[1].Err = nil, trouble.ErrNeedsTLS
 		}
-		findings := h.view().Findings()
+		findings := h.view().checkedFindings()
 		if refuses == slices.ContainsFunc(findings, func(f Finding) bool {
 			return slices.ContainsFunc(f.Remedies, Remedy.destroys)
 		}) {
@@ -103,7 +102,7 @@ func TestEmptyNodeIsNoSurvivor(t *testing.T) {
 	silent(w, 1)
 	silent(w, 2)
 	groupOf(&w[2]).LastIndex = 0
-	if got := fmt.Sprint(NewView(w).Findings()); strings.Contains(got, "tidelock recover") {
+	if got := fmt.Sprint(NewView(w).checkedFindings()); strings.Contains(got, "tidelock recover") {
 		t.Errorf("got %s", got)
 	}
 }
@@ -120,20 +119,11 @@ func TestNewLeaderDoesNotVouchForALearnerThatItNeverHeard(t *testing.T) {
 			return *w[slices.IndexFunc(w, func(n Node) bool { return n.Endpoint == endpoint })].Status, nil
 		})
 		nodes := Ask(t.Context(), client, []Node{{Endpoint: "e:1"}, {Endpoint: "e:2"}, {Endpoint: "e:3"}})
-		found := NewView(Confirm(t.Context(), client, nodes)).Findings()
+		found := NewView(Confirm(t.Context(), client, nodes)).checkedFindings()
 		if len(found) != 1 || found[0].Cause != "down" {
 			t.Errorf("got %+v", found)
 		}
 	})
-}
-
-func TestSlowInstallationBlamesNoLimit(t *testing.T) {
-	w := healthyNodes()
-	w[0].Status.LongCommands = []core.LongCommand{{Function: reserved.Install, MS: 3000}}
-	if got := fmt.Sprint(NewView(w).Findings()[0].Next); strings.Contains(got, "script upgrade") ||
-		strings.Contains(got, "limits.steps") {
-		t.Errorf("got %s", got)
-	}
 }
 
 // Counts lists the declared severities of a cause even if nothing is found.
@@ -147,7 +137,7 @@ func TestRefusalThatTheLeaderOutweighsIsADeclaredWarning(t *testing.T) {
 		client := statusFunc(func(string) (core.NodeStatus, error) { return core.NodeStatus{}, err })
 		w := healthyNodes()
 		w[2] = Ask(t.Context(), client, []Node{{Endpoint: w[2].Endpoint, ID: w[2].ID}})[0]
-		found := NewView(w).Findings()
+		found := NewView(w).checkedFindings()
 		if len(found) != 1 || found[0].Severity != Warning {
 			t.Errorf("%v: got %+v, want one warning", err, found)
 		} else if !slices.Contains(Counts(nil, nil), Count{found[0].Cause, Warning, 0}) {

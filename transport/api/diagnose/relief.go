@@ -3,9 +3,7 @@ package diagnose
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -52,22 +50,9 @@ func (v *View) adviseRelief(f *Finding, id core.NodeID) {
 		}
 	}
 	slices.Sort(nodes)
-	list := strings.ReplaceAll(strings.Trim(fmt.Sprint(nodes), "[]"), " ", ",")
-	step := run("raft-client machine set %s --nodes %s", g.Name, list)
+	step := run("raft-client machine set %s --nodes %s", g.Name, commaList(nodes))
 	if len(nodes) == 1 {
 		step.Command = append(step.Command, "--replicas", "1")
 	}
 	f.advise(step.saying("move machine %s to nodes with free capacity", g.Name))
-}
-
-// adviseToMakeRoom adds the remedy for a full node that no move is known to free.
-func (v *View) adviseToMakeRoom(f *Finding, id core.NodeID) {
-	switch cluster := cmp.Or(v.cluster, v); {
-	case cluster.relief == nil:
-		f.adviseIf(when(ifChosen, nil, "another node has free capacity, or you have added one"),
-			run("raft-client cluster drain %d", id))
-	case len(cluster.relief[id]) == 0:
-		f.adviseIf(when(ifChosen, nil, "you can add a node"), addNode(),
-			askAgain("for the move that frees node "+fmt.Sprint(id)))
-	}
 }

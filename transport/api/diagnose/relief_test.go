@@ -23,8 +23,8 @@ func TestFindingsNameTheMoveThatFreesANode(t *testing.T) {
 			"cluster rebalance", "cluster rebalance",
 		},
 		"too few":   {map[core.NodeID][]directory.Move{2: one}, "cluster rebalance", "cluster rebalance"},
-		"no target": {map[core.NodeID][]directory.Move{}, "", add},
-		"no answer": {nil, "", "cluster drain 2"},
+		"no target": {map[core.NodeID][]directory.Move{}, "", ""},
+		"no answer": {nil, "", ""},
 	} {
 		h := newHosting()
 		for _, n := range h.nodes {
@@ -46,7 +46,7 @@ func TestFindingsNameTheMoveThatFreesANode(t *testing.T) {
 			return directory.Encode(c.relief), nil
 		})
 		next := map[string]string{}
-		for _, f := range v.Findings() {
+		for _, f := range v.checkedFindings() {
 			next[f.Cause] = strings.Join(f.Next, "\n")
 		}
 		for cause, want := range map[string]string{"memory_low": c.low, "no_memory": c.noMemory} {

@@ -10,6 +10,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
+// MaxRemedies is the most remedies that a finding has. Its guide has the rarer cases.
+const MaxRemedies = 3
+
 // Remedy is one way to cure a finding. An operator carries out the first whose condition holds and
 // whose steps are possible, and asks again. Its JSON form is stable.
 type Remedy struct {
@@ -64,7 +67,7 @@ const (
 	actWait        = "wait"         // ask again later
 	actSeeOthers   = "see_others"   // cure the other findings first
 	actStart       = "start_node"   // on its data, with the flags that it had
-	actFollowError = "follow_error" // do what the error says with which the node has exited
+	actFollowError = "follow_error" // remove the cause that an error of the node names
 	actStartEmpty  = "start_empty"  // on an empty directory, with Flags; an old one is moved away
 	actStop        = "stop_node"    // until a later step or remedy starts it
 	actRetire      = "retire_node"  // stop it, and never start it again
@@ -104,7 +107,6 @@ const (
 	ifDirGone   = "dir_gone"   // the node has no data directory any more, not even a damaged one
 	ifFirstDisk = "first_disk" // the node has never had another data directory
 	ifHostsGone = "hosts_gone" // the nodes will never run again
-	ifAllCopied = "all_copied" // all data directories are copies, or the hosts have new addresses
 	ifChosen    = "chosen"     // a decision that the text describes
 
 	ifKept = "history_kept" // of two histories, that of the nodes is to continue
@@ -121,13 +123,12 @@ func persists() *Condition { return when(ifPersists, nil, "this persists") }
 
 // disksLost returns the condition that the data of some nodes no longer exist.
 func disksLost(nodes ...core.NodeID) *Condition {
-	return when(ifDisksLost, nodes, "no newer or intact copy of the data of %s is left",
-		nodeNames(nodes))
+	return when(ifDisksLost, nodes, "the data of %s is lost for good", nodeNames(nodes))
 }
 
 // hostsGone returns the condition that a node will never run again.
 func hostsGone(id core.NodeID) *Condition {
-	return when(ifHostsGone, []core.NodeID{id}, "node %d is permanently gone", id)
+	return when(ifHostsGone, []core.NodeID{id}, "node %d is gone for good", id)
 }
 
 // do returns an act of a person.
@@ -136,10 +137,10 @@ func do(act, format string, args ...any) Step {
 }
 
 // askAgain returns the act of waiting, for a time such as "in a second".
-func askAgain(after string) Step { return do(actWait, "ask why again %s", after) }
+func askAgain(after string) Step { return do(actWait, "run tidelock cluster why again %s", after) }
 
 // seeOthers returns the act of curing the other findings.
-func seeOthers() Step { return do(actSeeOthers, "see the other findings") }
+func seeOthers() Step { return do(actSeeOthers, "fix the other findings first") }
 
 // run returns a command. Each word of format becomes one argument, whatever the values of its verbs
 // contain. Words in capitals, such as DIR, are placeholders.
@@ -213,15 +214,32 @@ func (f *Finding) Advise(r Remedy) {
 	f.Remedies, f.Next = append(f.Remedies, r), append(f.Next, r.lines()...)
 }
 
+// hasRoom reports whether a finding can take another remedy.
+func (f *Finding) hasRoom() bool { return len(f.Remedies) < MaxRemedies }
+
+// spellings has the words by which a person runs the programs that commands name.
+var spellings = map[string][]string{"raft-client": {"tidelock"}, "raft-node": {"tidelock", "node"}}
+
+// Lines returns the text of a remedy for a person, in which each command begins with tidelock.
+func (r Remedy) Lines() []string {
+	r.Steps = slices.Clone(r.Steps)
+	for i, s := range r.Steps {
+		if len(s.Command) > 0 && spellings[s.Command[0]] != nil {
+			r.Steps[i].Command = slices.Concat(spellings[s.Command[0]], s.Command[1:])
+		}
+	}
+	return r.lines()
+}
+
 // lines returns the text of a remedy, with a line for each step. A command ends its line.
 func (r Remedy) lines() (list []string) {
 	lead := ""
 	switch {
 	case r.KeepsData && r.If != nil:
-		list, lead = []string{"only if " + r.If.Text + "; the data stays, but acknowledged writes " +
-			"may come out differently:"}, "  "
+		list, lead = []string{"if " + r.If.Text + " (the data stays, but acknowledged writes may " +
+			"come out differently):"}, "  "
 	case r.Loses != nil && r.If != nil:
-		list, lead = []string{"only if " + r.If.Text + "; this gives up " + r.Loses.text() + ":"}, "  "
+		list, lead = []string{"if " + r.If.Text + " (this gives up " + r.Loses.text() + "):"}, "  "
 	case r.Loses != nil:
 		list, lead = []string{"this gives up " + r.Loses.text() + ":"}, "  "
 	}
@@ -270,13 +288,17 @@ func (l *Loss) text() string {
 	return fmt.Sprintf("the writes to %s that only %s have", machines, nodeNames(l.Nodes))
 }
 
-// nodeNames is names for ids.
+// nodeNames formats ids as "node 1" or "nodes 1, 2 and 3".
 func nodeNames(nodes []core.NodeID) string {
-	list := make([]*Replica, len(nodes))
-	for i, id := range nodes {
-		list[i] = &Replica{ID: id}
+	switch last := len(nodes) - 1; last {
+	case -1:
+		return ""
+	case 0:
+		return fmt.Sprint("node ", nodes[0])
+	default:
+		first := strings.ReplaceAll(commaList(nodes[:last]), ",", ", ")
+		return fmt.Sprintf("nodes %s and %d", first, nodes[last])
 	}
-	return names(list)
 }
 
 // rewrite changes copies of the commands that ask the cluster, and makes the text again.

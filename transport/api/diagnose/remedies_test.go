@@ -24,11 +24,14 @@ func TestTextIsMadeFromTheRemedy(t *testing.T) {
 then on the host of node 2: df -h
 then free some space on the disk of node 2
 if this persists: raft-client script push FILE --endpoints 'a b' --on-machine 'it'\''s'
-only if no newer or intact copy of the data of node 2 is left; this gives up the writes to ` +
-		`machine it's that only node 2 has:
+if the data of node 2 is lost for good (this gives up the writes to machine it's that only ` +
+		`node 2 has):
   raft-client cluster recover --on-machine 'it'\''s' --plan --endpoints=h:1`
 	if got := strings.Join(f.Next, "\n"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	if got := f.Remedies[0].Lines()[0]; !strings.HasPrefix(got, "tidelock cluster resync 2 ") {
+		t.Errorf("got %s for a person", got)
 	}
 	got, err := json.Marshal(f.Remedies[1])
 	want = `{"if":{"name":"persists","text":"this persists"},"steps":[{"act":"run","command":` +
@@ -44,14 +47,14 @@ func TestEveryFindingHasARemedyThatStartsNoNodeAlone(t *testing.T) {
 	for _, c := range problems {
 		w := healthyNodes()
 		c.wrong(w)
-		all = append(all, NewView(w).Findings()...)
+		all = append(all, NewView(w).checkedFindings()...)
 	}
 	for _, c := range machineCases {
 		h := newHosting()
 		c.change(h)
 		v := NewView(h.nodes)
 		v.setCensus(&h.Census)
-		all = append(all, v.Findings()...)
+		all = append(all, v.checkedFindings()...)
 	}
 	for _, f := range all {
 		if len(f.Remedies) == 0 {

@@ -23,7 +23,7 @@ func TestAcceptedReplayKeepsTheData(t *testing.T) {
 func TestReplayIsTheOnlyCauseOfALackOfLeaders(t *testing.T) {
 	for _, c := range []struct{ state, want, advice string }{
 		{core.ReplayDiffers, "replay_differs error [1 2 3]", "accept-replay DIR --on-machine default"},
-		{core.ReplayPending, "replaying error [1 2 3]", "ask why again"},
+		{core.ReplayPending, "replaying error [1 2 3]", "cluster why again"},
 		{core.ReplayWarning, "digest_changed warning [1 2 3]", "the previous binary"},
 	} {
 		w := healthyNodes()
@@ -37,7 +37,7 @@ func TestReplayIsTheOnlyCauseOfALackOfLeaders(t *testing.T) {
 				g.Quarantined = &core.Quarantine{Index: 40}
 			}
 		}
-		findings := NewView(w).Findings()
+		findings := NewView(w).checkedFindings()
 		if len(findings) != 1 {
 			t.Fatalf("%s: got %+v, want one finding", c.state, findings)
 		}

@@ -54,7 +54,7 @@ func fewReplicas(v *View) []Finding {
 		case v.undrained() < least:
 			f.advise(addNode(), askAgain("when the new node runs"))
 		default: // a node is down, or has not announced itself yet
-			f.adviseToAskAgain("when all nodes run")
+			f.advise(askAgain("when all nodes run"))
 		}
 		if accept != nil {
 			f.adviseIf(when(ifChosen, nil, "fewer replicas are enough"), accept...)

@@ -25,7 +25,7 @@ func TestFindingsOfRequests(t *testing.T) {
 			n.Status.Services, n.Status.HasMachineGrants = []core.ServiceStatus{c.service}, c.hasGrants
 		}
 		var got []string
-		for _, f := range NewView(nodes).Findings() {
+		for _, f := range NewView(nodes).checkedFindings() {
 			got = append(got, f.Cause)
 		}
 		if fmt.Sprint(got) != c.want {

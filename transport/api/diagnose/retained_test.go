@@ -22,7 +22,7 @@ func TestHistoryIsShortOnlyIfNoReplicaHasIt(t *testing.T) {
 		for i := range nodes {
 			groupOf(&nodes[i]).Retained = c.logs[i]
 		}
-		got := NewView(nodes).Findings()
+		got := NewView(nodes).checkedFindings()
 		if len(got) != c.want || c.want > 0 && (got[0].Severity != Warning ||
 			got[0].Evidence[0] != "the retained log reaches back 50m0s of 1h0m0s, to entry 90") {
 			t.Errorf("%s: got %+v", name, got)

@@ -17,33 +17,18 @@ func (v *View) returned(old, next *side) Finding {
 		"restored or recovered as that of %s", old.namesBeside(next), next.namesBeside(old))
 	f.Nodes = old.ids()
 	v.compare(&f, next, old)
-	f.advise(v.retireOld(old.namesBeside(next))...)
+	f.advise(retireOld(old.namesBeside(next))...)
 	newAdviser(v, &f).adviseToKeep(old, next)
 	return f
 }
 
 // retireOld returns the steps that keep a descendant. They have no ids, because a restored cluster
 // gives those of the old nodes out again.
-func (v *View) retireOld(nodes string) []Step {
-	return append([]Step{
+func retireOld(nodes string) []Step {
+	return []Step{
 		do(actRetire, "stop %s permanently, and keep each data directory: tidelock log show prints "+
 			"the writes that the new history lacks", nodes),
 		do(actFixNetwork, "take those hosts out of DNS, --discover and the endpoints of all clients"),
-	}, v.checkForFork()...)
-}
-
-// checkForFork returns the steps after old nodes are stopped, if there are scheduled backups. Old
-// nodes that cannot reach the new cluster go on saving to the URL that both have.
-func (v *View) checkForFork() []Step {
-	saves := func(n Node) bool { return n.Status != nil && n.Status.Backup != nil }
-	if !slices.ContainsFunc(v.Nodes, saves) {
-		return nil
-	}
-	return []Step{
-		look("tidelock restore URL --plan").saying("check the --backup URL, to which old nodes may " +
-			"have saved"),
-		do(actFixService, "if that reports a fork, give the new cluster a new --backup URL, and keep "+
-			"the old files"),
 	}
 }
 
@@ -77,11 +62,11 @@ func (v *View) unaskedHistory(own *side, other core.DiscoveredNode) Finding {
 	case own.lineage().DescendsFrom(other.History):
 		f.Text = "old hosts have returned: " + f.Text
 		f.saw("history %v, which answers here, was restored or recovered from it", own.history())
-		f.advise(v.retireOld(theirs)...)
+		f.advise(retireOld(theirs)...)
 	case other.Lineage().DescendsFrom(own.history()):
 		f.Text, f.Nodes = "the nodes that answer are old hosts: "+f.Text, own.ids()
 		f.saw("it was restored or recovered from history %v, which answers here", own.history())
-		f.advise(v.retireOld(cmp.Or(ours, nodeNames(own.ids())))...)
+		f.advise(retireOld(cmp.Or(ours, nodeNames(own.ids())))...)
 	}
 	f.advise(v.askSeen().saying("to see what each history holds, and how to keep either, ask " +
 		"without --cluster from a host that reaches both"))

@@ -25,9 +25,9 @@ func TestHostsAndPortsForRoutes(t *testing.T) {
 	}{
 		{func(h *hosting) { h.serve("m1", "m1") }, ""},
 		{func(h *hosting) { h.serve("m1", "m1", "") }, "hosts_differ[1 2 3] " +
-			"[node 3: shop.test is the machine default node 1, node 2: shop.test is the machine m1]"},
+			"[node 3: shop.test is the machine default nodes 1 and 2: shop.test is the machine m1]"},
 		{func(h *hosting) { h.serve("m9", "m9") }, "routes_unserved[1 2] " +
-			"[m9: the requests for shop.test get the status 503 at node 1, node 2]"},
+			"[m9: the requests for shop.test get the status 503 at nodes 1 and 2]"},
 		{func(h *hosting) { h.serve("m1"); h.changed(1, directory.Creating, 0) }, ""},
 		{func(h *hosting) { h.nodes[0].Status.HasRoutes = true }, "routes_unserved[1 2 3] []"},
 		{func(h *hosting) { h.replica(2, 1).HasRoutes = true }, "routes_unserved[1 2 3] []"},
@@ -37,7 +37,7 @@ func TestHostsAndPortsForRoutes(t *testing.T) {
 		h := newHosting()
 		c.change(h)
 		var got []string
-		for _, f := range h.view().Findings() {
+		for _, f := range h.view().checkedFindings() {
 			if f.Cause != "down" {
 				got = append(got, fmt.Sprintf("%s%v %v", f.Cause, f.Nodes, f.Evidence))
 			}

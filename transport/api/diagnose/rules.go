@@ -12,7 +12,7 @@ var nodeRules = []rule{
 	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
 	wrongCertificate,
 	unresolvedName, wrongPort, partitioned, each((*View).answered, starting),
-	notCounted, noLeader, wrongCluster, unaskedHistories, refusedLinks,
+	notCounted, noLeader, wrongCluster, unaskedHistories, staleEndpoints, refusedLinks,
 	claimedNodes, notServing, endingTokens,
 	each((*View).answered, badDisks), each((*View).silent, down), each((*View).silent, apiUnreachable),
 	each((*View).answered, damagedFiles), each((*View).answered, repairedFiles),

@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -20,12 +21,15 @@ type Hazard struct {
 // ask each other.
 const HazardOldLevel = "the feature level is too low for this check: run cluster upgrade"
 
+// aMachine begins the reasons in which Hazard.String names the machine instead.
+const aMachine = "a machine "
+
 // The other values of Hazard.Reason.
 const (
 	hazardUnchecked = "the machines could not be checked"
-	hazardNoLeader  = "no leader of a machine answers"
-	hazardFew       = "a machine has fewer than three voting replicas"
-	hazardWeak      = "a machine has too few replicas that answer and are up to date"
+	hazardNoLeader  = aMachine + "has no leader"
+	hazardFew       = aMachine + "has fewer than three voting replicas"
+	hazardWeak      = aMachine + "has too few replicas that answer and are up to date"
 	hazardChanging  = "the replicas of a machine are changing"
 	hazardCreating  = "the creation of a machine takes long, or has too few nodes"
 )
@@ -105,6 +109,11 @@ func (v *View) isSafeCreation(g *directory.Group) bool {
 func (h Hazard) String() string {
 	if len(h.Machines) == 0 {
 		return h.Reason
+	}
+	if rest, ok := strings.CutPrefix(h.Reason, aMachine); ok && len(h.Machines) == 1 {
+		return machineNames(h.Machines) + " " + rest
+	} else if ok {
+		return "each of " + machineNames(h.Machines) + " " + rest
 	}
 	return h.Reason + ": " + machineNames(h.Machines)
 }

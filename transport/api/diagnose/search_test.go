@@ -143,7 +143,7 @@ func TestDeadMemberAtAnEndpointWithoutIDIsListedOnce(t *testing.T) {
 	w := healthyNodes()
 	silent(w, 3)
 	w[2].ID, groupOf(&w[0]).Members[2].API = 0, w[2].Endpoint
-	o := NewView(Search(t.Context(), nobody{}, w)).Overview()
+	o := NewView(Search(t.Context(), nobody{}, w)).checkedOverview()
 	if len(o.Nodes) != 3 || o.Nodes[2].Endpoint != w[2].Endpoint {
 		t.Errorf("got %+v, want node 3 at %s as the last of three", o.Nodes, w[2].Endpoint)
 	}

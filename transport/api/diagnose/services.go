@@ -64,7 +64,7 @@ func services(v *View) (list []Finding) {
 			f := finding(Warning, causeCallsHeld, leader, "the service %s has %s", s.Name,
 				count(s.Held-s.Forbidden, "held request"))
 			f.advise(look("raft-client calls list").saying("see which the service may have executed"),
-				do(actDecideCalls, "for each, run raft-client calls retry, calls answer or calls drop"))
+				do(actDecideCalls, "for each, run tidelock calls retry, calls answer or calls drop"))
 			list = append(list, f)
 		}
 	}

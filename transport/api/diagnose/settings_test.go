@@ -25,13 +25,13 @@ func TestMembersMustAgreeInIssuersAndHaveZonesAlike(t *testing.T) {
 		"other claims": {issuers: [3]issuers{app, claims, app},
 			want: "issuers_differ[1 2 3] the nodes differ in the issuer app"},
 		"no zone": {[3]issuers{none, none, none}, [3]string{"", "a", ""},
-			"zone_missing[1 3] node 1, node 3 lack a zone"},
+			"zone_missing[1 3] nodes 1 and 3 lack a zone"},
 	} {
 		nodes, got := healthyNodes(), ""
 		for i, n := range nodes {
 			n.Status.Issuers, n.Status.Zone = c.issuers[i], c.zones[i]
 		}
-		findings := NewView(nodes).Findings()
+		findings := NewView(nodes).checkedFindings()
 		for _, f := range findings {
 			got += fmt.Sprint(f.Cause, f.Nodes, " ", f.Text)
 		}

@@ -1,6 +1,16 @@
 package diagnose
 
-import "slices"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+)
+
+// This file has the remedies for named machines that have lost their majority.
 
 // shortage is a machine that cannot elect a leader without some replicas.
 type shortage struct {
@@ -8,50 +18,272 @@ type shortage struct {
 	away []*Replica
 }
 
-// adviseOnMachines is adviseOnMachine for the first of some machines. If several can be recovered
-// together, one remedy with a pattern replaces their own recoveries.
+// adviseOnMachines advises to start the nodes that some machines lack, and adds the remedies for
+// the first machine. If several can be recovered together, its recovery has a pattern.
 func (a adviser) adviseOnMachines(all []shortage) {
-	f, loses := a.finding, a.recoverableTogether(all)
-	var own Finding
-	advised := map[bool]int{} // by whether the pattern recovers the machine
-	for _, s := range all {
-		isRecovered := slices.Contains(loses.Machines, s.group.Name)
-		if advised[isRecovered]++; advised[isRecovered] <= maxAdvised {
-			newAdviser(a.view, &own).adviseOnMachine(s.machine, s.away)
-		}
+	var stopped []core.NodeID
+	for i, s := range all {
+		all[i].away = a.sourcesOf(s)
+		stopped = union(stopped, a.stoppedAmong(ids(all[i].away))...)
 	}
-	f.Evidence = append(f.Evidence, own.Evidence...)
-	for _, r := range own.Remedies {
-		if loses.Machines != nil && isRecovery(r) {
-			r = Remedy{If: disksLost(loses.Nodes...), Loses: &loses, Steps: []Step{
-				run("raft-client cluster recover --on-machine %s --plan", patternFor(loses.Machines)).
-					as(actPlan),
-			}}
-		}
+	f := a.finding
+	if stopped != nil {
+		f.advise(start(stopped...))
+	}
+	at, loses := a.recoverableTogether(all)
+	remedies := a.remediesFor(all[at])
+	if loses.Machines != nil {
+		remedies[len(remedies)-1] = Remedy{If: disksLost(loses.Nodes...), Loses: &loses, Steps: []Step{
+			run("raft-client cluster recover --on-machine %s --plan", patternFor(loses.Machines)).
+				as(actPlan),
+		}}
+	}
+	surplus := max(len(f.Remedies)+len(remedies)-MaxRemedies, 0)
+	for _, r := range remedies[surplus:] { // the guide has the repairs that are left out
 		f.Advise(r)
 	}
 }
 
-// recoverableTogether returns what the recovery of several machines by one command gives up. It
-// returns nothing if a machine with data needs other steps first, because a pattern may match that
-// machine too.
-func (a adviser) recoverableTogether(all []shortage) (loses Loss) {
-	for _, s := range all {
+// recoverableTogether returns the first machine that one command recovers with others, and what
+// that gives up. It returns zero values if a machine with data needs other steps first, because a
+// pattern may match that machine too.
+func (a adviser) recoverableTogether(all []shortage) (first int, loses Loss) {
+	for i, s := range all {
 		if !slices.ContainsFunc(s.Replicas, (*Replica).hasData) {
 			continue
 		}
-		var own Finding
-		newAdviser(a.view, &own).adviseOnMachine(s.machine, s.away)
-		if !slices.ContainsFunc(own.Remedies, isRecovery) {
-			return Loss{}
+		if !a.isSettled(s) || a.lacksRemoved(s) || rivalLogs(s.Replicas, ids(s.away)) != nil {
+			return 0, Loss{}
+		}
+		if loses.Machines == nil {
+			first = i
 		}
 		loses = Loss{append(loses.Machines, s.group.Name), union(loses.Nodes, ids(s.away)...)}
 	}
 	if len(loses.Machines) < 2 {
-		return Loss{}
+		return 0, Loss{}
 	}
-	return loses
+	return first, loses
 }
 
-// isRecovery reports whether the only step of a remedy is a recovery.
-func isRecovery(r Remedy) bool { return len(r.Steps) == 1 && r.Steps[0].Act == actPlan }
+// remediesFor returns the remedies for a machine whose stopped nodes do not return. The last one
+// gives up the missing replicas.
+func (a adviser) remediesFor(s shortage) []Remedy {
+	var f Finding
+	a.finding = &f
+	a.adviseToRepair(s)
+	name, lost := s.group.Name, ids(s.away)
+	switch {
+	case !a.isSettled(s):
+		f.advise(askAgain("in a few seconds, when the other findings are fixed"))
+	case slices.ContainsFunc(s.Replicas, (*Replica).hasData):
+		if a.lacksRemoved(s) {
+			a.adviseOnLeftover(s)
+		}
+		a.adviseToRecoverMachine(s.machine, lost)
+	default:
+		hasMoved := s.group.Epoch > 1 // the directory then forgets the nodes that were removed
+		isSalvaged := !a.lacksRemoved(s) && a.adviseToSalvage(s)
+		mayBeLeft := a.lacksRemoved(s) || hasMoved
+		if mayBeLeft && !isSalvaged {
+			a.adviseOnLeftover(s)
+		}
+		test := look("tidelock restore BACKUP --plan").saying("see how old your newest backup is")
+		restore := run("raft-client machine restore %s FILE", name).as(actRestore).
+			saying("from that backup")
+		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}},
+			append([]Step{test}, a.replace(s.machine, restore)...)...)
+	}
+	return f.Remedies
+}
+
+// sourcesOf returns the replicas that can have had the data of a machine. If it is moving and all
+// that answer are empty, those are the ones from before the move, and the new ones that are unread.
+func (a adviser) sourcesOf(s shortage) (list []*Replica) {
+	if s.group.From == nil || slices.ContainsFunc(s.Replicas, (*Replica).hasData) {
+		return s.away
+	}
+	unread := slices.DeleteFunc(ids(s.away), func(id core.NodeID) bool {
+		return a.view.isSurveyed(id) && s.closed[id] == nil
+	})
+	for _, id := range union(s.group.From, unread...) {
+		list = append(list, cmp.Or(s.find(id), &Replica{ID: id}))
+	}
+	return list
+}
+
+// stoppedAmong returns the members among some nodes that do not run.
+func (a adviser) stoppedAmong(nodes []core.NodeID) []core.NodeID {
+	return slices.DeleteFunc(slices.Clone(nodes), func(id core.NodeID) bool {
+		return !a.view.isMember(id) || a.view.Runs(id) || a.view.isSurveyed(id)
+	})
+}
+
+// lacksRemoved reports whether a missing replica is on a former member whose disk may exist.
+func (a adviser) lacksRemoved(s shortage) bool {
+	return slices.ContainsFunc(ids(s.away), func(id core.NodeID) bool {
+		return !a.view.isMember(id) && !a.view.isGivenUp(id)
+	})
+}
+
+// isSettled reports whether no missing replica can return by itself. Only then is data given up.
+// Replicas open only on a member that is ready, and so only while the cluster has a leader.
+func (a adviser) isSettled(s shortage) bool {
+	v := a.view
+	mayReturn := func(id core.NodeID) bool {
+		r, closed := v.find(id), s.closed[id]
+		switch {
+		case v.foreign(id) != nil, r != nil && r.hasNotStarted():
+			return true
+		case !v.isMember(id):
+			return v.Runs(id)
+		case r.Member.Role == "joining", r.Group != nil && unready(r) != "":
+			return true
+		case v.isSurveyed(id):
+			return v.isCutFromLeader(id) || closed != nil && !closed.Damaged
+		}
+		return v.Runs(id)
+	}
+	isOfMachine := func(r directory.Replica) bool { return r.Group == s.group.ID }
+	for _, h := range v.outside { // a removed node must stop before its replica is read
+		if slices.ContainsFunc(h.Replicas, isOfMachine) {
+			return false
+		}
+	}
+	return v.isLed() && a.hasSeenAll(s.machine) && !slices.ContainsFunc(ids(s.away), mayReturn)
+}
+
+// hasSeenAll reports whether all members that run were surveyed, and none knows of a successor of a
+// machine. Otherwise the directory may be out of date, and its name may be that of another.
+func (a adviser) hasSeenAll(m *machine) bool {
+	v := a.view
+	return !slices.ContainsFunc(v.census.Nodes, func(h directory.Holding) bool {
+		return h.Error != "" && v.Runs(h.Node) ||
+			slices.ContainsFunc(h.Replicas, func(r directory.Replica) bool {
+				return r.Name == m.group.Name && v.census.Directory.Group(r.Group) == nil && r.Leader != 0
+			})
+	})
+}
+
+// adviseToRepair adds the remedies that give running members their replicas back from copies.
+func (a adviser) adviseToRepair(s shortage) {
+	var damaged, emptied []core.NodeID
+	for _, id := range ids(s.away) {
+		switch closed := s.closed[id]; {
+		case !a.view.isSurveyed(id), closed != nil && !closed.Damaged:
+		case closed != nil && closed.Error != directory.NoLog: // an old log does not fit after a rejoin
+			damaged = append(damaged, id)
+		default:
+			emptied = append(emptied, id)
+		}
+	}
+	if emptied != nil {
+		a.adviseOnOtherDirectory(emptied)
+	}
+	if damaged != nil {
+		a.finding.adviseIf(when(ifChosen, damaged, "an intact copy of the damaged file exists"),
+			replaceFile(damaged...))
+	}
+}
+
+// adviseToRecoverMachine adds the remedy that continues a machine from its newest log.
+func (a adviser) adviseToRecoverMachine(m *machine, lost []core.NodeID) {
+	var steps []Step
+	name, rivals := m.group.Name, rivalLogs(m.Replicas, lost)
+	if rivals != nil {
+		steps = append(steps, run("tidelock log replay DIR --on-machine %s --to-end --save FILE", name).
+			as(actCopyData).at(rivals...).saying("one at a time, stop the node, save its replica, and "+
+			"start it: %s", onlyNewestLog))
+	}
+	plan := run("raft-client cluster recover --on-machine %s --plan", name).as(actPlan)
+	if !a.view.hasRoomFor(m) {
+		plan.Command = append(plan.Command, "--replicas", fmt.Sprint(a.replicasFor(m)))
+	}
+	a.finding.adviseLoss(disksLost(lost...), Loss{[]string{name}, union(lost, rivals...)},
+		append(steps, plan)...)
+}
+
+// adviseToSalvage adds the remedy that continues a machine from the intact part of a replica, and
+// reports whether there is such a replica.
+func (a adviser) adviseToSalvage(s shortage) bool {
+	at := slices.IndexFunc(s.away, func(r *Replica) bool {
+		closed, isClosed := s.closed[r.ID]
+		return isClosed && closed.Damaged && closed.Error != directory.NoLog && !closed.NeedsSnapshot
+	})
+	if at < 0 {
+		return false
+	}
+	id, name := s.away[at].ID, s.group.Name
+	save := run("tidelock log replay DIR --on-machine %s --salvage --save %s", name,
+		savedAs(name, id)).at(id).
+		saying("save what is intact, and bring the file here (if this fails, drop nothing)")
+	a.finding.adviseLoss(when(ifChosen, []core.NodeID{id}, "no backup is newer than what is intact"),
+		Loss{[]string{name}, ids(s.away)},
+		append([]Step{stop(id), save, start(id)}, a.replaceBySaved(s.machine, id)...)...)
+	return true
+}
+
+// adviseOnLeftover adds the remedy that continues a machine from the directory of a removed node.
+// That node is never started for it: with discovery it would join under a new id.
+func (a adviser) adviseOnLeftover(s shortage) {
+	name, file := s.group.Name, s.group.Name+"-from-removed-node.snap"
+	var last core.Index
+	for _, r := range s.answered() {
+		last = max(last, r.Group.LastIndex)
+	}
+	save := run("tidelock log replay DIR --on-machine %s --to-end --save %s", name, file).
+		saying("stop that node, save its replica, and bring the file here (drop nothing unless this "+
+			"prints an index above %d; of several files, take the highest)", last)
+	restore := run("raft-client machine restore %s %s", name, file)
+	c := when(ifChosen, nil, "a removed node still has the newest copy of machine %s", name)
+	a.finding.adviseLoss(c, Loss{[]string{name}, union(s.group.Replicas, ids(s.away)...)},
+		append([]Step{save}, a.replace(s.machine, restore)...)...)
+}
+
+// replaceBySaved returns the steps that replace a machine by the copy that was saved from a node.
+func (a adviser) replaceBySaved(m *machine, from core.NodeID) []Step {
+	name := m.group.Name
+	return a.replace(m, run("raft-client machine restore %s %s", name, savedAs(name, from)))
+}
+
+// replace returns the steps that drop a machine, and restore it by a command. First they make room
+// on the disks, and remove the stopped nodes for which the drop would wait.
+func (a adviser) replace(m *machine, restore Step) (steps []Step) {
+	v := a.view
+	for _, r := range v.answeringMembers() {
+		if r.lacksSpace() {
+			steps = append(steps, freeSpace(r.ID))
+		}
+	}
+	stopped := a.stoppedAmong(union(m.group.Replicas, m.group.From...))
+	if holdUpDrop(m.group, stopped) {
+		list := strings.ReplaceAll(commaList(stopped), ",", " ")
+		steps = append(steps, run("raft-client cluster remove "+list+" --force"))
+	}
+	n, wanted := a.replicasFor(m), m.group.WantedReplicas()
+	isDefault := m.group.WantedLater && v.source != nil && len(v.source.Group.Members) < wanted
+	if !isDefault {
+		restore.Command = append(restore.Command, "--replicas", fmt.Sprint(n))
+		if n < wanted && v.source != nil && v.source.Group.FeatureLevel >= core.LevelWanted {
+			restore.Command = append(restore.Command, "--wanted-replicas", fmt.Sprint(wanted))
+		}
+	}
+	return append(steps, dropMachine(m.group.Name), restore)
+}
+
+// holdUpDrop reports whether the drop of a group would wait for some nodes that do not answer.
+func holdUpDrop(g *directory.Group, silent []core.NodeID) bool {
+	dropped := directory.Group{Replicas: g.Replicas}
+	if len(g.From) < len(g.Replicas) {
+		dropped.GrewFrom = g.From
+	}
+	for _, id := range silent {
+		dropped.Removed = append(dropped.Removed, directory.Removal{Node: id})
+	}
+	return len(silent) > 0 && dropped.MayServe()
+}
+
+// replicasFor returns the odd number of replicas that a machine can have again.
+func (a adviser) replicasFor(m *machine) int {
+	return (min(len(m.group.Replicas), a.view.room()) - 1) | 1
+}

@@ -80,21 +80,13 @@ func cannotGrow(v *View) []Finding {
 		f.saw("%d KiB of %d KiB are free; the reserve is %d KiB", d.FreeBytes>>10, d.SizeBytes>>10,
 			d.ReserveBytes>>10)
 	}
-	canDelete := !fitsNoSnapshot(d)
 	f.explainDisk(full.ID, d)
 	v.adviseRelief(&f, full.ID)
 	f.advise(makeRoom(full.ID, d)...)
-	hasEvents, hasOnlyKept := adviseOnEvents(&f, g), adviseOnKept(&f, g)
-	if canDelete && !hasOnlyKept && (!hasEvents || g.Size > g.EventBytes/8) {
-		f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"),
-			do(actFixScript, "delete them; writes resume after the next snapshot"))
-	} else if !canDelete {
+	if fitsNoSnapshot(d) {
 		f.saw("with so little, deletions may be refused too, or lack the snapshot that frees their space")
-	}
-	if g.Name != "" {
-		v.adviseToMakeRoom(&f, full.ID)
-		f.adviseLoss(when(ifChosen, nil, "the machine is no longer needed"),
-			Loss{Machines: []string{g.Name}}, dropMachine(g.Name))
+	} else {
+		f.adviseToShrink(g)
 	}
 	return []Finding{f}
 }
@@ -111,9 +103,9 @@ func stalled(v *View, r *Replica) *Finding {
 	if r.Group.Stalled == "" {
 		return nil
 	}
-	f := r.finding(Error, causeStalled, "the %s of node %d has no free capacity for its replica, "+
-		"which has stalled, and counts as failed", r.Group.Stalled, r.ID)
-	f.saw("it passes requests on, and the other replicas go on while they are a majority")
+	f := r.finding(Error, causeStalled, "the %s of node %d has no free capacity, so its replica "+
+		"takes no writes until there is some", r.Group.Stalled, r.ID)
+	f.saw("it has applied the entries up to %d of %d", r.Group.AppliedIndex, v.Commit)
 	node := v.statusOf(r.ID)
 	v.adviseRelief(&f, r.ID)
 	if r.Group.Stalled == core.StalledMemory {
@@ -125,50 +117,29 @@ func stalled(v *View, r *Replica) *Finding {
 		f.explainDisk(r.ID, node.Disk)
 		f.advise(makeRoom(r.ID, node.Disk)...)
 	}
-	f.advise(do(actWait, "it catches up automatically"))
-	f.adviseIf(when(ifChosen, nil, "some keys are no longer needed"), do(actFixScript, "delete them"))
 	return &f
 }
 
-// A machine keeps events up to a quarter of its size limit, and up to 1 MiB under any limit.
-const eventShare, minEventLimit = 4, 4 << 20
+// The least sizes in bytes from which a finding names the events or the kept results of a machine.
+const minNamedEvents, minNamedKept = 1 << 20, 256 << 10
 
-// adviseOnEvents reports whether a machine has many events, and then advises a size limit that
-// drops at least a third of them, if there is one that leaves its rows room to grow.
-func adviseOnEvents(f *Finding, g *core.GroupStatus) bool {
-	if g.EventBytes < max(g.Size/8, minEventLimit/eventShare) {
-		return false
+// adviseToShrink adds the remedy that frees the largest part of a machine, if the finding has room.
+func (f *Finding) adviseToShrink(g *core.GroupStatus) {
+	c, step := "some keys are no longer needed", do(actFixScript, "delete them")
+	switch {
+	case g.EventBytes >= max(minNamedEvents, g.Size):
+		f.saw("events that the script has emitted take %d KiB, and its rows and timers %d KiB; "+
+			"deleting keys frees no events", g.EventBytes>>10, g.Size>>10)
+		c, step = "the older events are no longer needed", run("raft-client machine set %s --max-size "+
+			"SIZE", cmp.Or(g.Name, core.DefaultMachine)).saying("limit the size; events keep a quarter")
+	case g.KeptBytes >= max(minNamedKept, g.Size):
+		f.saw("results kept for idempotency keys and sessions take %d KiB; no deletion frees them",
+			g.KeptBytes>>10)
+		c, step = "the writes can wait", do(actWait, "wait: kept results expire after an hour")
 	}
-	f.saw("events that the script has emitted take %d KiB, and its rows and timers %d KiB; deleting "+
-		"keys frees no events", g.EventBytes>>10, g.Size>>10)
-	limit := max(2*g.Size, minEventLimit)>>20 + 1
-	if limit<<20/eventShare > g.EventBytes/3*2 {
-		return true
+	if f.hasRoom() {
+		f.adviseIf(when(ifChosen, nil, "%s", c), step)
 	}
-	if g.FeatureLevel < core.LevelMaxSize {
-		f.saw("a size limit would drop them, but needs raft-client cluster upgrade")
-		return true
-	}
-	f.adviseIf(when(ifChosen, nil, "the older events are no longer needed"),
-		run("raft-client machine set %s --max-size %dMiB", cmp.Or(g.Name, core.DefaultMachine), limit).
-			saying("limit the size, of which events keep a quarter"))
-	return true
-}
-
-// minNamedKept is the size from which a finding may name kept results, in bytes.
-const minNamedKept = 256 << 10
-
-// adviseOnKept names the kept results of a machine if they are a good part of it, and reports
-// whether its rows are known to be small beside them.
-func adviseOnKept(f *Finding, g *core.GroupStatus) bool {
-	if g.KeptBytes < max(minNamedKept, (g.Size+g.EventBytes)/3) {
-		return false
-	}
-	f.saw("results kept for idempotency keys and sessions take %d KiB; no deletion frees them",
-		g.KeptBytes>>10)
-	f.adviseIf(when(ifChosen, nil, "the writes can wait"),
-		do(actWait, "wait: kept results expire after an hour"))
-	return g.Installed != 0 && g.Size <= g.KeptBytes/8
 }
 
 // fitsNoSnapshot reports whether a disk is known to be too full for any snapshot. d may be nil.

@@ -134,7 +134,7 @@ func lagging(v *View, r *Replica) *Finding {
 		f.saw("its recent writes take %d ms each", d.MeanMS)
 	}
 	if d := r.Node.Status.Disk; fitsNoSnapshot(d) { // a resync would need room too
-		f.saw("its disk %s, so it cannot store what it lacks", orNoInodes(d, "is full"))
+		f.Text += ", because its disk " + orNoInodes(d, "is full")
 		f.explainDisk(r.ID, d)
 		f.advise(append(makeRoom(r.ID, d), do(actWait, "it catches up automatically"))...)
 		return &f

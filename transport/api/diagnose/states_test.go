@@ -13,7 +13,7 @@ func TestSnapshotsThatFailAreAFinding(t *testing.T) {
 	groupOf(&w[1]).SnapshotFailure = &core.SnapshotFailure{
 		Error: "create: no room", Attempts: 3, Since: 60e9,
 	}
-	findings := NewView(w).Findings()
+	findings := NewView(w).checkedFindings()
 	if len(findings) != 1 {
 		t.Fatalf("got %+v, want one finding", findings)
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // This file keeps separate clusters out of a view. Discovery marks their nodes, which have only got
@@ -87,15 +86,16 @@ func (v *View) avoidStrangers(f *Finding) {
 	})
 }
 
-// strangerNotes returns a note for each endpoint that leads to a separate cluster.
-func (v *View) strangerNotes() (list []Note) {
+// staleEndpoints detects endpoints that lead to a separate cluster. The finding down names those
+// that a member had.
+func staleEndpoints(v *View) (list []Finding) {
 	for _, n := range v.Nodes {
-		if errors.Is(n.Err, errStranger) {
-			var f Finding
+		if errors.Is(n.Err, errStranger) && !v.isMember(n.ID) {
+			f := finding(Warning, causeWrongCluster, nil, "%s leads to a separate cluster: clients with "+
+				"that address may fail, or use the wrong cluster", n.Endpoint)
 			f.advise(do(actFixNetwork, "take that address out of DNS, --discover and the endpoints of "+
 				"all clients"))
-			list = append(list, Note{n.ID, quote.Sprintf("%s leads to a separate cluster, which a client "+
-				"with that endpoint may use by mistake", n.Endpoint), f.Next, f.Remedies})
+			list = append(list, f)
 		}
 	}
 	return list

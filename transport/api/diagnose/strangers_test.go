@@ -43,16 +43,20 @@ func TestStrangerAtTheAddressOfAMemberIsLeftAlone(t *testing.T) {
 			return append(own, *n)
 		},
 	} {
+		causes := "error down"
+		if name == "in the majority" { // the other two endpoints were never those of members
+			causes += ", warning wrong_cluster, warning wrong_cluster"
+		}
 		t.Run(name, scenario{
-			func(w []Node) []Node { return asked(displaced(w)) }, "error down",
+			func(w []Node) []Node { return asked(displaced(w)) }, causes,
 			[]string{"3 voters, 2 answer", "separate cluster", "any other address",
-				"cluster remove 3 --endpoints 1=e:1,2=e:2\n"},
+				"--data DIR --endpoints 1=e:1,2=e:2\n"},
 			[]string{"keep history", "data directory away", "out of the data path", "rejoin"},
 		}.check)
 	}
 }
 
-func TestEndpointOfASeparateClusterGetsANote(t *testing.T) {
+func TestEndpointOfASeparateClusterIsAFinding(t *testing.T) {
 	scenario{func(w []Node) []Node {
 		own, separate := displaced(w)
 		for i := range own {
@@ -60,7 +64,7 @@ func TestEndpointOfASeparateClusterGetsANote(t *testing.T) {
 			own[i].Status.Peers, own[i].discovery().Seen[0].InPlaceOf = own[i].Status.Peers[:1], 0
 		}
 		return append(own, separate[0])
-	}, "", []string{"e:3 leads to a separate cluster"}, nil}.check(t)
+	}, "warning wrong_cluster", []string{"e:3 leads to a separate cluster"}, nil}.check(t)
 }
 
 func TestNodesOfASeparateClusterAreNotAsked(t *testing.T) {

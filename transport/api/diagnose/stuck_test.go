@@ -17,7 +17,7 @@ func wantText(t *testing.T, h *hosting, cause string, parts ...string) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		text := ""
-		for _, f := range h.view().Report().Findings {
+		for _, f := range h.view().checkedReport().Findings {
 			if f.Cause == cause {
 				text += fmt.Sprintln(f.Text, f.Evidence, strings.Join(f.Next, "\n"))
 			}
@@ -86,55 +86,22 @@ func TestNewNodesOfAMoveHaveLostNoData(t *testing.T) {
 		}
 		return h
 	}
-	wantText(t, growing(), "machine_no_leader", "stop node 3, put back", "the data of node 3 is left",
+	wantText(t, growing(), "machine_no_leader", "stop node 3, put back", "the data of node 3 is lost",
 		"!stop node 1", "!stop node 2")
 	h := growing()
 	h.kill(3)
-	wantText(t, h, "machine_no_leader", "start node 3", "the removal of node 3", "!put back",
-		"!machine drop")
-}
-
-func TestDrainedNodeThatCouldTakeAReplicaIsNamed(t *testing.T) {
-	for cause, h := range map[string]*hosting{
-		"cannot_heal": stuckFor(core.StuckNoNode), "replica_fails": afterRemoval(),
-	} {
-		wantText(t, h, cause, "!--cancel")
-		h.Directory.Nodes[1].Draining, h.Directory.Nodes[2].Draining = true, true
-		wantText(t, h, cause, "node 3 is drained", "cluster drain 3 --cancel", "a new host", "!drain 2")
-	}
+	wantText(t, h, "machine_no_leader", "start node 3", "cluster remove 3", "!put back")
 }
 
 func TestRemovalIsNotAdvisedWithoutANodeForTheReplicas(t *testing.T) {
 	for _, cause := range []string{core.StuckNoNode, core.StuckNoRoom, core.StuckNoLibrary} {
-		wantText(t, stuckFor(cause), "down", "see cannot_heal", "!cluster remove")
+		wantText(t, stuckFor(cause), "down", "a new host", "!cluster remove")
 	}
 	wantText(t, stuckFor(core.StuckLevel), "down", "cluster remove 4")
 }
 
-func TestReplicaOfARemovedNodeNeedsRoom(t *testing.T) {
-	h := afterRemoval()
-	wantText(t, h, "replica_fails", "no other node has free "+
-		"capacity", "a new host", "enough disk space")
-	h.changed(0, directory.Ready, time.Second) // the repair may wait for this move
-	wantText(t, h, "replica_fails", "ask why again", "!has free capacity")
-}
-
-func TestOldLeaderHandsOverToANewVoter(t *testing.T) {
-	wantText(t, onDeadLearner().atLevel(7, 7, 7, 8), "down", "cluster transfer 3", "cluster remove 4")
-	for _, h := range []*hosting{
-		onDeadLearner().atLevel(7, 7, 7, 7), onDeadLearner().atLevel(7, 8, 8, 8),
-		onDeadLearner().atLevel(6, 7, 7, 8),
-	} {
-		wantText(t, h, "down", "cluster remove 4", "!transfer")
-	}
-}
-
-func TestDeadLearnersAreRemovedBeforeAnUpgrade(t *testing.T) {
-	h := withDeadLearners(2).atLevel(7, 8, 8, 8)
-	for _, n := range h.nodes {
-		n.Status.DiskID = 1
-	}
-	wantText(t, h, "not_upgraded", "cluster remove 4 5", "raft-client cluster upgrade")
+func TestReplicaOfARemovedNodeMayNeedAnotherNode(t *testing.T) {
+	wantText(t, afterRemoval(), "replica_fails", "cluster why again", "if this persists", "a new host")
 }
 
 func TestDropWaitsForDeadLearnersBelowLevel8(t *testing.T) {
@@ -144,10 +111,8 @@ func TestDropWaitsForDeadLearnersBelowLevel8(t *testing.T) {
 		h.Directory.Groups[1].Removed = []directory.Removal{{Node: 4}, {Node: 5}}
 		return h
 	}
-	wantText(t, at(8), "learner_gone", "nothing depends")
 	h := at(7)
-	wantText(t, h, "learner_gone", "a drop of machine m1 would wait", "cluster remove 4 5",
-		"!nothing depends")
+	wantText(t, h, "learner_gone", "machine drop", "cluster remove 4 5")
 	h.changed(1, directory.Dropped, time.Second).Settled = 1
-	wantText(t, h, "down", "the drop of machine m1 waits", "cluster remove 4", "cluster remove 5")
+	wantText(t, h, "down", "cluster remove 4", "cluster remove 5")
 }

@@ -126,8 +126,6 @@ type machine struct {
 	group *directory.Group
 	// closed has, for each answering node whose replica is not open, that replica.
 	closed map[core.NodeID]*directory.Replica
-	// lastTerms has directory.Replica.LastTerm by node.
-	lastTerms map[core.NodeID]core.Term
 	// isUnknown means that no leader has answered, but a running node may be the leader.
 	isUnknown bool
 }
@@ -147,7 +145,6 @@ func (v *View) setCensus(c *directory.Census) {
 		if g.State == directory.Ready {
 			byGroup[g.ID] = &machine{
 				View: &View{cluster: v}, group: g, closed: map[core.NodeID]*directory.Replica{},
-				lastTerms: map[core.NodeID]core.Term{},
 			}
 			v.machines = append(v.machines, byGroup[g.ID])
 		}
@@ -162,7 +159,7 @@ func (v *View) setCensus(c *directory.Census) {
 			case r.Error != "":
 				m.closed[h.Node] = r
 			case r.Role != "removed":
-				m.Nodes, m.lastTerms[h.Node] = append(m.Nodes, v.nodeOf(h.Node, r)), r.LastTerm
+				m.Nodes = append(m.Nodes, v.nodeOf(h.Node, r))
 			}
 		}
 	}

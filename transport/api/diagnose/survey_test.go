@@ -55,7 +55,7 @@ func TestNodeThatMissesASurveyIsAskedItself(t *testing.T) {
 			return directory.Encode(directory.Census{Directory: c.Directory, Nodes: own}), nil
 		})
 		v.setCensus(c)
-		if got := fmt.Sprint(v.Report()); !strings.Contains(got, want) {
+		if got := fmt.Sprint(v.checkedReport()); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %q", got, want)
 		}
 	}

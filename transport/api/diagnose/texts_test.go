@@ -79,7 +79,7 @@ func findingsFor(p core.PeerStatus, c *core.CertificateStatus) (text string) {
 		w[2].Status.Certificates[0] = *c
 		hide = strings.NewReplacer(p.Error, "…", c.Error, "…")
 	}
-	for _, f := range NewView(w).Findings() {
+	for _, f := range NewView(w).checkedFindings() {
 		text += fmt.Sprintln(f.Cause, f.Nodes, f.Text, hide.Replace(fmt.Sprint(f.Evidence)), f.Next)
 	}
 	return text

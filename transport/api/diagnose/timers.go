@@ -88,7 +88,7 @@ func withRanges(k *core.SkippedTimes, f Finding, cure string) Finding {
 	}
 	f.advise(look("raft-client timers list --skipped").saying("see the times"),
 		do(actFixScript, "%s", cure),
-		do(actDecideTimers, "to clear this finding, run raft-client timers drop --skipped --command "+
+		do(actDecideTimers, "to clear this finding, run tidelock timers drop --skipped --command "+
 			"NAME"))
 	return f
 }
@@ -113,7 +113,7 @@ func failedTimers(v *View) []Finding {
 		f.advise(look("raft-client timers list --held").saying("see the failures"),
 			do(actFixScript,
 				"correct the data, or push a version that can run them; a push retries %s", retried),
-			do(actDecideTimers, "for those that remain, run raft-client timers retry or timers drop"))
+			do(actDecideTimers, "for those that remain, run tidelock timers retry or timers drop"))
 		return []Finding{f}
 	case s.Lost > 0:
 		f := finding(Warning, causeTimersLost, leader, "the script has lost %s, as version 7 of the "+

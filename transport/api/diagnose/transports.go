@@ -26,6 +26,21 @@ func (n *Node) RunsTransport(transport string) bool {
 		slices.Contains(strings.Split(n.Status.Transport, ","), transport)
 }
 
+// transports returns the names of the transports that a replica runs; nil: they are unknown.
+func (r *Replica) transports() []string {
+	if r.Node == nil || r.Node.Status == nil || r.Node.Status.Transport == "" {
+		return nil
+	}
+	return strings.Split(r.Node.Status.Transport, ",")
+}
+
+// runTransports returns the act of restarting a node with some transports. It has no flags, because
+// only the operator knows the ports and the TLS of a new transport.
+func runTransports(r *Replica, names []string) Step {
+	return do(actReconfigure, "restart node %d with --transport %s, and with one --listen address "+
+		"for each transport", r.ID, strings.Join(names, ",")).at(r.ID)
+}
+
 // usesTCP reports whether a transport is known to listen on the TCP port of a member's address. A
 // node that names no transport is of an earlier version.
 func usesTCP(transport string) bool {
@@ -50,9 +65,8 @@ func missingTransport(from, to *Replica) (on *Replica, transport string) {
 
 var causeWrongTransport = declareCause(cause{
 	name: "wrong_transport", severity: Error, subject: subjectNetwork,
-	page:           "docs/operate/plugins.md#another-transport",
-	excludesCopies: true,
-	meaning:        "A node lacks a transport that the others use, or that a member's address names.",
+	page:    "docs/operate/plugins.md#another-transport",
+	meaning: "A node lacks a transport that the others use, or that a member's address names.",
 })
 
 // wrongTransport detects nodes without a transport that the addresses of members require.
@@ -75,9 +89,9 @@ func wrongTransport(v *View) (list []Finding) {
 						"members' addresses require",
 						r.ID, r.Node.Status.Transport, transport)
 					if from != r && transport != v.transportOf(r) { // the sender has another one first
-						f.advise(v.runTransports(from, v.neededTransports(from.transports())))
+						f.advise(runTransports(from, v.neededTransports(from.transports())))
 					}
-					f.advise(v.runTransports(r, v.neededTransports(append(r.transports(), transport))))
+					f.advise(runTransports(r, v.neededTransports(append(r.transports(), transport))))
 				}
 				f.saw("node %d sends to node %d, at %s, by %s", from.ID, to.ID, to.Member.Addr, transport)
 			}
@@ -116,7 +130,7 @@ func (v *View) swappedTransport(r *Replica, by string) Finding {
 		"by %s; its data are intact", r.ID, r.Node.Status.Transport, by)
 	f.saw("its address in the membership is %s; to change the transport of a cluster, the nodes run "+
 		"both for a while", r.Member.Addr)
-	f.advise(v.runTransports(r, v.neededTransports(nil)))
+	f.advise(runTransports(r, v.neededTransports(nil)))
 	return f
 }
 

@@ -1,9 +1,5 @@
 package diagnose
 
-import (
-	"github.com/tidelock-raft/tidelock/core"
-)
-
 var causeDown = declareCause(cause{
 	name: "down", severity: Error, subject: subjectNodes,
 	page:         "docs/operate/recover.md#a-node-is-lost",
@@ -27,24 +23,33 @@ func down(v *View, r *Replica) *Finding {
 	}
 	f := r.finding(Error, causeDown, "node %d is down or unreachable", r.ID)
 	f.saw("%s", v.describeAbsence(r))
-	if v.isDisplaced(r) {
-		f.advise(start(r.ID).saying("start node %d on its data at any other address, where discovery "+
-			"finds it", r.ID))
-		v.explainHealing(&f, r)
-		v.adviseOnGone(&f, r.ID)
-		return &f
+	f.advise(v.restart(r))
+	inspect := run("raft-client cluster why --data DIR").as(actAskThere).at(r.ID)
+	if v.discovers(r.ID) { // it joins by itself if its directory is gone
+		f.adviseIf(when(ifRefuses, f.Nodes, "it exits at once"), inspect.saying("check its data"))
+	} else { // a directory that is only damaged may still have the only copy of a machine
+		f.adviseIf(when(ifDirGone, f.Nodes, "the data directory of node %d is gone", r.ID),
+			inspect.saying("make sure that no data is left"), v.startEmpty(r.ID))
 	}
-	f.advise(start(r.ID))
-	refuses := when(ifRefuses, []core.NodeID{r.ID}, "it refuses to start")
-	f.adviseIf(refuses, run("raft-client cluster why --data DIR").as(actAskThere).at(r.ID))
-	f.adviseIf(refuses, do(actFollowError, "do what its error says").at(r.ID))
-	// A directory that is only damaged may still have the only copy of a machine.
-	gone := when(ifDirGone, []core.NodeID{r.ID}, "the data directory of node %d is gone", r.ID)
-	f.adviseIf(gone, v.startEmpty(r.ID))
-	f.adviseIf(persists(), do(actFixNetwork, "repair the network to it").at(r.ID))
-	v.explainHealing(&f, r)
-	v.adviseOnGone(&f, r.ID)
+	if v.explainHealing(&f, r) {
+		f.adviseIf(hostsGone(r.ID), v.startReplacement(r))
+	} else {
+		newAdviser(v, &f).adviseToRemove(r.ID)
+	}
 	return &f
+}
+
+// restart returns the act of starting a member that is down.
+func (v *View) restart(r *Replica) Step {
+	switch {
+	case v.isDisplaced(r):
+		return start(r.ID).saying("start node %d on its data at any other address, where discovery "+
+			"finds it", r.ID)
+	case v.Leader != nil && v.Leader.Node.Status.Commands != nil: // it stops if it lacks one of them
+		return start(r.ID).saying("start node %d on the same data directory, with the binary that node "+
+			"%d runs", r.ID, v.Leader.ID)
+	}
+	return start(r.ID)
 }
 
 var causeAPIUnreachable = declareCause(cause{
@@ -87,6 +92,6 @@ func apiUnreachable(v *View, r *Replica) *Finding {
 	}
 	f.advise(run("raft-client cluster why --endpoints %d=HOST:PORT", r.ID).as(actAskThere).
 		saying("with the address of its --api-listen"))
-	f.advise(do(actFixNetwork, "or open the way from here to its client port").at(r.ID))
+	f.advise(do(actFixNetwork, "let this host reach the client port of node %d", r.ID).at(r.ID))
 	return &f
 }

@@ -63,17 +63,21 @@ func (f *Finding) explainDisk(id core.NodeID, d *core.DiskStatus) {
 		f.saw("the space is taken by %s", takers(u, d.SizeBytes-min(d.FreeBytes, d.SizeBytes),
 			func(t core.FileTotal) uint64 { return t.Bytes }, inUnits))
 		for _, m := range u.Machines {
-			f.saw("machine %s has a snapshot of %s there, and %s in the log after it", m.Name,
-				inUnits(m.SnapshotBytes), inUnits(m.LogBytes))
+			if m.SnapshotBytes+m.LogBytes >= d.SizeBytes/machineShare {
+				f.saw("machine %s has a snapshot of %s there, and %s in the log after it", m.Name,
+					inUnits(m.SnapshotBytes), inUnits(m.LogBytes))
+			}
 		}
 	}
 	f.adviseOnAside(id, u)
 	if !d.OutOfInodes && u.ReusableBytes >= max(minReusable, u.Log.Bytes/4) {
-		f.saw("%s of the log are free pages, which only later entries can use", inUnits(u.ReusableBytes))
-		f.advise(do(actFreeSpace, "restart node %d: it returns the free pages of its log, if the disk "+
-			"has space for a copy of the others", id).at(id).stopping())
+		f.saw("%s of the log are free pages, which a restart of the node returns if the disk has "+
+			"space for a copy of the others", inUnits(u.ReusableBytes))
 	}
 }
+
+// machineShare: a finding names the machines that take at least this fraction of a disk.
+const machineShare = 100
 
 // minReusable is the least free space in a store that a start returns, in bytes.
 const minReusable = 1 << 20
@@ -125,7 +129,14 @@ func (f *Finding) adviseOnAside(id core.NodeID, u *core.DiskUsage) {
 		s.Command = append(s.Command, cmp.Or(u.Dir, "DIR")+"/"+name)
 	}
 	f.adviseLoss(when(ifChosen, s.Nodes, "you no longer need the files that rejoin, recover or "+
-		"migrate-store has set aside"), Loss{Nodes: s.Nodes}, s)
+		"migrate-store has set aside"), Loss{Nodes: s.Nodes}, withListing(s)...)
+}
+
+// withListing returns a step of actDeleteAside, after one that shows its files.
+func withListing(remove Step) []Step {
+	list := remove.as(actLook)
+	list.Command = slices.Concat([]string{"du", "-sh"}, remove.Command[2:])
+	return []Step{list, remove}
 }
 
 // makeRoom returns the steps that free the space or the inodes of a disk. d may be nil.
@@ -162,5 +173,5 @@ func (v *View) notes(findings []Finding) (list []Note) {
 		list = append(list, Note{r.ID, quote.Sprintf("node %d keeps %s in files that were set aside",
 			r.ID, inUnits(d.Usage.SetAside.Bytes)), f.Next, f.Remedies})
 	}
-	return slices.Concat(list, v.formerNotes(), v.strangerNotes())
+	return append(list, v.formerNotes()...)
 }

@@ -38,7 +38,7 @@ func TestWhatTakesTheDiskIsNamedBeforeDataIsDeleted(t *testing.T) {
 		c.disk.Usage = usageWithAside()
 		groupOf(&w[0]).FullNode, w[1].Status.Disk = 2, &c.disk
 		var lines []string
-		for _, f := range NewView(w).Findings() {
+		for _, f := range NewView(w).checkedFindings() {
 			lines = append(append(append(lines, f.Text), f.Evidence...), f.Next...)
 		}
 		rest := strings.Join(lines, "\n")
@@ -58,8 +58,7 @@ func TestFreePagesOfTheLogAreNamedWithTheirCure(t *testing.T) {
 			Log: core.FileTotal{Files: 1, Bytes: 24 << 20}, ReusableBytes: reusable,
 		}})
 		text := strings.Join(append(f.Evidence, f.Next...), "\n")
-		if got := strings.Contains(text, "free pages, which only") &&
-			strings.Contains(text, "restart node 2"); got != want {
+		if got := strings.Contains(text, "free pages, which a restart"); got != want {
 			t.Errorf("%d bytes: got %s", reusable, text)
 		}
 	}
@@ -68,12 +67,12 @@ func TestFreePagesOfTheLogAreNamedWithTheirCure(t *testing.T) {
 func TestSetAsideFilesAreANoteOnlyInAHealthyCluster(t *testing.T) {
 	w := healthyNodes()
 	w[1].Status.Disk.Usage = usageWithAside()
-	r := NewView(w).Report()
+	r := NewView(w).checkedReport()
 	if len(r.Findings) != 0 || len(r.Notes) != 1 || r.Notes[0].Remedies[0].Loses == nil {
 		t.Errorf("got %+v", r)
 	}
 	electing(w)
-	if r = NewView(w).Report(); r.Notes != nil {
+	if r = NewView(w).checkedReport(); r.Notes != nil {
 		t.Errorf("without a leader: got %+v", r.Notes)
 	}
 }

@@ -28,7 +28,7 @@ func endingTokens(v *View) []Finding {
 			}
 			f.saw("such tokens: %d; the first %s at %s", t.Count, verb, first.UTC().Format(time.RFC3339))
 			f.advise(run("raft-client token list").as(actLook), do(actFixClients, "give the client a new "+
-				"token from raft-client token create, or revoke one that is no longer used"))
+				"token from tidelock token create, or revoke one that is no longer used"))
 			return []Finding{f}
 		}
 	}

@@ -33,9 +33,6 @@ type scripted struct {
 	name, like string
 	script     ScriptID
 	age        time.Duration // it has run the script at least this long
-
-	previous     int // directory.Replica.PreviousVersion
-	upgradedFrom uint32
 }
 
 // differentVersions detects fleets in which a push has not reached all machines.
@@ -67,9 +64,6 @@ func (v *View) scriptOf(m *machine) scripted {
 		if r.Group.Machine == newest.Machine && r.Group.Installed == newest.Installed {
 			one := v.surveyed[replicaID{m.group.ID, r.ID}]
 			s.age = max(s.age, time.Duration(one.ScriptAgeMS)*time.Millisecond)
-			if one.PreviousVersion != 0 {
-				s.previous, s.upgradedFrom = one.PreviousVersion, one.UpgradedFrom
-			}
 		}
 	}
 	return s
@@ -170,33 +164,12 @@ func (v *View) mixedFleet(fleet []scripted, age time.Duration) Finding {
 		purpose = quote.Sprintf("with a version above %d in FILE", newest.Version)
 		newest = ScriptID{}
 	}
-	var steps []Step
-	for _, target := range v.pushTargets(fleet, newest) {
-		steps = append(steps, run("raft-client script push FILE --on-machine %s", target))
+	target := fleet[slices.IndexFunc(fleet, func(m scripted) bool { return m.script != newest })].name
+	if v.isPatternOf(fleet, stem(target)) {
+		target = stem(target) + "*"
 	}
-	steps[0].Text = purpose
-	f.advise(steps...)
+	f.advise(run("raft-client script push FILE --on-machine %s", target).saying("%s", purpose))
 	return f
-}
-
-// pushTargets returns up to maxAdvised patterns or names for the machines of a fleet that lack a
-// script. A pattern matches no machine outside the fleet.
-func (v *View) pushTargets(fleet []scripted, wanted ScriptID) (targets []string) {
-	isPattern := map[string]bool{} // by stem
-	for _, m := range fleet {
-		if m.script == wanted || isPattern[stem(m.name)] {
-			continue
-		}
-		if prefix := stem(m.name); v.isPatternOf(fleet, prefix) {
-			isPattern[prefix], targets = true, append(targets, prefix+"*")
-		} else {
-			targets = append(targets, m.name)
-		}
-		if len(targets) == maxAdvised {
-			break
-		}
-	}
-	return targets
 }
 
 // isPatternOf reports whether several machines begin with a prefix, and all of them are in a fleet.

@@ -67,9 +67,9 @@ func TestVersionsDifferOnlyInAFleetAndForLong(t *testing.T) {
 		"a pattern would match another script": {five + " t-x", func(h *hosting) {
 			pushed(h)
 			h.run(5, "kv v4 sha256:44", day)
-		}, []string{push + "t-10 then: " + push + "t-2 then: " + push + "t-3]"}},
+		}, []string{push + "t-10]"}},
 		"numbers":                       {"r1 r2 r3 r4 r5", pushed, []string{push + "'r*']"}},
-		"a pattern would match default": {"d1 d2 d3 d4 d5", pushed, []string{push + "d2 "}},
+		"a pattern would match default": {"d1 d2 d3 d4 d5", pushed, []string{push + "d2]"}},
 		"a template is left behind":     {"acme=model model", pushed, []string{push + "model] [model]"}},
 		"a dropped template":            {"acme=model globex=model", pushed, []string{push + "globex]"}},
 	} {

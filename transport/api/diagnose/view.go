@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -233,19 +232,13 @@ func (v *View) Lag(r *Replica) (entries core.Index, age time.Duration, known boo
 	return entries, time.Duration(newest - here), here != 0 && newest > here
 }
 
-// names formats replicas as node 1, node 2.
-func names(list []*Replica) string {
-	var words []string
-	for _, r := range list {
-		words = append(words, fmt.Sprint("node ", r.ID))
-	}
-	return strings.Join(words, ", ")
-}
+// names is nodeNames for replicas.
+func names(list []*Replica) string { return nodeNames(ids(list)) }
 
 // listed joins words by commas, for a text that is shown.
 func listed(words []string) string { return quote.Terminal(strings.Join(words, ", ")) }
 
-// lack returns "node 1 lacks" or "node 1, node 2 lack".
+// lack returns "node 1 lacks" or "nodes 1 and 2 lack".
 func lack(list []*Replica) string {
 	if len(list) == 1 {
 		return names(list) + " lacks"

@@ -19,7 +19,7 @@ func TestOnlyLastingRefusalsOfVisitorsAreAFinding(t *testing.T) {
 			MaxConnections: 64, Recent: core.RouteRefusals{Rate: 5, Connections: 1}, RefusingMS: ms,
 			LastRefused: "192.0.2.1",
 		}
-		for _, f := range NewView(nodes).Findings() {
+		for _, f := range NewView(nodes).checkedFindings() {
 			got += fmt.Sprintf("%s%v %v", f.Cause, f.Nodes, f.Evidence)
 		}
 		if got != want {
@@ -33,7 +33,7 @@ func TestFindingNamesAProxyThatIsNotListed(t *testing.T) {
 	nodes[1].Status.RoutePort = &core.RoutePortStatus{
 		Recent: core.RouteRefusals{Rate: 5}, RefusingMS: 10_000, UnlistedProxy: "10.0.0.5",
 	}
-	got := fmt.Sprintf("%+v", NewView(nodes).Findings())
+	got := fmt.Sprintf("%+v", NewView(nodes).checkedFindings())
 	for text, want := range map[string]bool{
 		"10.0.0.5 seems to be a proxy that is missing from proxies": true,
 		"if 10.0.0.5 is your proxy, add it":                         true, "raise rate": false,

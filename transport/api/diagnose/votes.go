@@ -33,9 +33,9 @@ func (v *View) votersOnOtherDisks(h VoterSet) VoterSet {
 
 var causeNotCounted = declareCause(cause{
 	name: "not_counted", severity: errorOrWarning, subject: subjectMembers,
-	page:         "docs/operate/recover.md#a-node-is-lost",
-	needsCluster: true,
-	isSymptom:    true, fitsCopies: true,
+	page:           "docs/operate/recover.md#a-node-is-lost",
+	needsCluster:   true,
+	isSymptom:      true,
 	sparesReplicas: true, explainsUnready: true,
 	meaning: "Too many voters have new disks. It is a warning while one catches up.",
 })
@@ -92,23 +92,20 @@ func (v *View) explainDisks(f *Finding, h VoterSet, lack int) {
 				v.votingDisk(r))
 		}
 	}
-	for _, r := range h {
-		if r.Group == nil && r.Member.Place != core.PlaceEmpty {
-			f.advise(start(r.ID))
-		}
+	stopped := slices.DeleteFunc(slices.Clone(h), func(r *Replica) bool {
+		return r.Group != nil || r.Member.Place == core.PlaceEmpty
+	})
+	if len(stopped) > 0 {
+		f.advise(start(ids(stopped)...))
 	}
 	if lack > len(first) {
-		for _, r := range v.votersOnOtherDisks(h) {
-			adviseOnOtherDirectory(newAdviser(v, f), r.ID,
-				when(ifChosen, []core.NodeID{r.ID}, "its earlier disk exists"))
-		}
+		newAdviser(v, f).adviseOnOtherDirectory(ids(v.votersOnOtherDisks(h)))
 		newAdviser(v, f).adviseToRecover()
 		return
 	}
-	for _, r := range first[:lack] {
-		f.adviseIf(when(ifFirstDisk, []core.NodeID{r.ID}, "node %d has never had another disk than this "+
-			"one", r.ID), run("raft-client cluster admit %d", r.ID))
-	}
+	id := first[0].ID
+	f.adviseIf(when(ifFirstDisk, []core.NodeID{id}, "node %d has never had another disk than this one",
+		id), run("raft-client cluster admit %d", id))
 }
 
 // votingDisk names the disk that the vote of a node with another disk belongs to. The node's own

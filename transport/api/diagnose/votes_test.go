@@ -59,26 +59,24 @@ func TestVotersWhoseDiskHasNoPlaceDoNotCount(t *testing.T) {
 			"error [3] no leader can be elected: of 3 voters, 2 answer, but only 1 of these may vote, " +
 				"because the others have new disks; 2 votes are needed",
 			[]string{"start node 1 as before, on the same data directory",
-				"only if its earlier disk exists; this gives up the writes to machine default that only " +
-					"node 3 has:",
-				"  stop node 3, put back the newest copy of its data directory, and start it; keep the " +
+				"if an earlier data directory of node 3 exists, from after the last recovery or restore " +
+					"(this gives up the writes to machine default that only node 3 has):",
+				"  stop node 3, put back the newest copy of the data directory, and start it; keep the " +
 					"directory that this replaces",
-				"only if no newer or intact copy of the data of node 1, node 3 is left; this gives up the " +
-					"writes to machine default that only node 1, node 2, node 3 have:", "  stop node 2, node 3",
-				"  then copy the data directories of node 2, node 3: " + onlyNewestLog,
-				"  then on the host of node 2, node 3, if the survivors are on several hosts, first note the " +
-					"--held value that this prints on each, with the id of its node as ID; do not confirm this " +
-					"plan: tidelock recover DIR --survivors ID --plan",
-				"  then on the host of node 2, node 3, choose one host (that of a node whose vote does not " +
-					"count, if why reports one); DIR stands for the directories of the survivors on it; for " +
-					"those on other hosts, add the noted values as --held ID=TERM.INDEX,ID=TERM.INDEX: tidelock " +
-					"recover DIR --survivors 2,3 --plan"},
+				"if the data of nodes 1 and 3 is lost for good (this gives up the writes to machine " +
+					"default that only nodes 1, 2 and 3 have):", "  stop nodes 2 and 3",
+				"  then copy the data directories of nodes 2 and 3: " + onlyNewestLog,
+				"  then on the host of nodes 2 and 3, note the --held value that this prints for each " +
+					"node, but confirm nothing yet: tidelock recover DIR --survivors ID --plan",
+				"  then on the host of nodes 2 and 3, but on one only (first that of a node whose vote does " +
+					"not count), with the values of the others as --held ID=TERM.INDEX,ID=TERM.INDEX: " +
+					"tidelock recover DIR --survivors 2,3 --plan"},
 		},
 		"one is being filled": {
 			func(w []Node) { m := &groupOf(&w[0]).Members[2]; m.Disk, m.Place = 9, core.PlaceTaken },
 			"3 voters, 2 answer, tolerates 0 failures",
 			"warning [3] node 3 has a new disk, and counts once it has caught up",
-			[]string{"ask why again later"},
+			[]string{"run tidelock cluster why again later"},
 		},
 	} {
 		w := healthyNodes()
@@ -89,7 +87,7 @@ func TestVotersWhoseDiskHasNoPlaceDoNotCount(t *testing.T) {
 			t.Errorf("%s: got %s", name, got)
 		}
 		got, next := "", []string(nil)
-		for _, f := range v.Findings() {
+		for _, f := range v.checkedFindings() {
 			if f.Cause == "not_counted" {
 				got, next = fmt.Sprint(f.Severity, " ", f.Nodes, " ", f.Text), f.Next
 			}
@@ -116,7 +114,7 @@ func TestUpgradeIsCalledToMind(t *testing.T) {
 			w[i].Status.DiskID = core.DiskID(i + 1)
 		}
 		c.change(w)
-		findings := NewView(w).Findings()
+		findings := NewView(w).checkedFindings()
 		got := slices.ContainsFunc(findings, func(f Finding) bool {
 			return f.Cause == "not_upgraded" && f.Severity == Warning
 		})
@@ -146,7 +144,7 @@ func TestLevelBelowThatOfAllMembersIsReported(t *testing.T) {
 			g.Members[i].FeatureLevel = core.FeatureLevel4
 		}
 		c.change(w)
-		findings := NewView(w).Findings()
+		findings := NewView(w).checkedFindings()
 		got := slices.ContainsFunc(findings, func(f Finding) bool { return f.Cause == "not_upgraded" })
 		if got != c.want {
 			t.Errorf("%s: got %+v", name, findings)

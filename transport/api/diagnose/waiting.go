@@ -1,7 +1,6 @@
 package diagnose
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,8 +13,7 @@ const foundingVoters = 3
 
 var causeWaiting = declareCause(cause{
 	name: "waiting", severity: errorOrWarning, subject: subjectMembers,
-	page:           "docs/operate/deploy.md#empty-volumes",
-	excludesCopies: true,
+	page: "docs/operate/deploy.md#empty-volumes",
 	meaning: "A node with `--discover` has no data, and has not joined a cluster. It is a warning " +
 		"if there is a leader, unless the node stands in for a member.",
 })
@@ -37,10 +35,9 @@ func waitingNodes(v *View) []Finding {
 		f.saw("%s", v.describeWaiting(n))
 	}
 	v.describeSurvey(&f)
-	if slices.ContainsFunc(v.seen(), hasOtherCertificate) {
-		f.advise(shareCertificate())
-	}
 	switch {
+	case slices.ContainsFunc(v.seen(), hasOtherCertificate):
+		f.advise(shareCertificate())
 	case v.waitsFor(core.WaitsForData):
 		v.adviseOnNewData(&f)
 	case !v.knowsOfData():
@@ -192,13 +189,11 @@ func (v *View) adviseOnAllEmpty(f *Finding) {
 		}
 	}
 	if slices.ContainsFunc(v.seen(), func(s core.DiscoveredNode) bool { return s.Error != "" }) {
-		f.adviseIf(when(ifChosen, nil, "a host that does not answer has data"),
-			do(actStart, "start its node; the waiting nodes join once it has a leader"))
-		steps = append(steps, do(actFixNetwork, "make each address above answer, or take it out of "+
-			"--discover or DNS"))
+		steps = append(steps, do(actFixNetwork, "make each address above answer, because its host may "+
+			"have data, or take it out of --discover or DNS"))
 	}
 	if waiting < foundingVoters {
-		steps = append(steps, do(actStartNew, "start the same raft-node --discover command on %s",
+		steps = append(steps, do(actStartNew, "start the same tidelock node command on %s",
 			count(foundingVoters-waiting, "more host")))
 	}
 	f.adviseIf(when(ifChosen, nil, "the data are lost, and there is a backup"),
@@ -279,8 +274,8 @@ func (v *View) isForming() bool {
 var causeForming = declareCause(cause{
 	name: "forming", severity: Error, subject: subjectMembers,
 	page: "docs/operate/deploy.md#bootstrap-a-cluster",
-	meaning: "After `raft-node init` or `tidelock restore`, the new cluster has yet to commit three " +
-		"voters, and serves nobody.",
+	meaning: "After `tidelock node init` or `tidelock restore`, the new cluster has yet to commit " +
+		"three voters, and serves nobody.",
 })
 
 // forming detects a new cluster that does not serve yet.
@@ -311,16 +306,16 @@ func forming(v *View) []Finding {
 	case slices.ContainsFunc(v.answered(), (*Replica).givesWay): // no node would join
 		f.advise(seeOthers())
 	case lack > 0:
-		f.advise(do(actStartNew, "start the same raft-node --discover command on %s",
+		f.advise(do(actStartNew, "start the same tidelock node command on %s",
 			count(lack, "more host")))
 	default:
-		f.adviseToAskAgain("in 15 s, when the other nodes have joined and caught up")
+		f.advise(askAgain("in 15 s, when the other nodes have joined and caught up"))
 	}
 	return []Finding{f}
 }
 
-// adviseToFormAgain adds the remedy for a new cluster that has lost its founder. It names the
-// directories to clear, unless a node may have served.
+// adviseToFormAgain adds the remedy for a new cluster that has lost its founder, unless a
+// node may have served.
 func (v *View) adviseToFormAgain(f *Finding, away []*Replica) {
 	lost := ids(away)
 	if len(v.Voters) == 0 { // the others have heard nothing from the founder
@@ -335,18 +330,11 @@ func (v *View) adviseToFormAgain(f *Finding, away []*Replica) {
 		f.adviseIf(persists(), seeOthers())
 		return
 	}
-	steps := []Step{do(actStop, "stop %s", names(v.answered())).at(ids(v.answered())...)}
-	for _, r := range v.answered() {
-		steps = append(steps, do(actSetAside, "on the host of node %d, move %s out of the data path",
-			r.ID, cmp.Or(r.Node.discovery().Dir, "its directory")).at(r.ID))
+	steps := []Step{
+		do(actStop, "stop all nodes"),
+		do(actSetAside, "on each host, move the folder nodeN out of the data path"),
+		do(actStart, "start all nodes with their usual command"), askAgain("when they run"),
 	}
-	for _, s := range v.seen() {
-		if s.State == core.DiscoveryForming && !v.hasAnswered(s) {
-			steps = append(steps, do(actSetAside, "at %s, stop node %d, and move %s out of the data path",
-				s.Address, s.Node, s.Dir).at(s.Node))
-		}
-	}
-	steps = append(steps, do(actStart, "start all nodes with their usual command, and ask why again"))
 	if len(lost) > 1 { // they may have been a majority that has served
 		f.adviseLoss(disksLost(lost...), Loss{}, steps...)
 		return

@@ -38,7 +38,7 @@ func TestWebhooksThatAreMissingOrFail(t *testing.T) {
 		}
 		nodes[1].Status.Webhooks[0] = c.hook
 		var got []string
-		for _, f := range NewView(nodes).Findings() {
+		for _, f := range NewView(nodes).checkedFindings() {
 			got = append(got, fmt.Sprintf("%s%v %v", f.Cause, f.Nodes, f.Evidence))
 		}
 		if strings.Join(got, "\n") != c.want {

@@ -12,7 +12,7 @@ import (
 // errorsOf returns the causes and nodes of the errors of a view.
 func errorsOf(v *View) string {
 	var list []string
-	for _, f := range v.Findings() {
+	for _, f := range v.checkedFindings() {
 		if f.Severity == Error {
 			list = append(list, fmt.Sprint(f.Cause, f.Nodes))
 		}
@@ -27,7 +27,7 @@ func TestUnknownVoterIsAnError(t *testing.T) {
 	inside := func(change func([]Node)) *Overview {
 		nodes := healthyNodes()
 		change(nodes)
-		return new(NewView(nodes).Overview())
+		return new(NewView(nodes).checkedOverview())
 	}
 	works := inside(func([]Node) {})
 	dead := inside(func(w []Node) { silent(w, 3) })

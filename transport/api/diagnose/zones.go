@@ -108,22 +108,6 @@ func (v *View) sparesFor(voter *Replica) []*Replica {
 	})
 }
 
-// zoneNeededWithout returns the zone on which the cluster depends once a member is removed, because
-// no spare makes up for its vote. It returns an empty string if there is none.
-func (v *View) zoneNeededWithout(r *Replica) string {
-	if !slices.Contains(v.Voters, r) || v.spannedZones() == nil {
-		return ""
-	}
-	staying := v.votersWithout(r)
-	if slices.ContainsFunc(v.spares(), func(s *Replica) bool { return hasRoom(staying, s.zone()) }) {
-		return ""
-	}
-	if spares := v.spares(); len(staying) < foundingVoters && len(spares) > 0 {
-		staying = append(staying, spares[0]) // the leader then promotes a spare in any zone
-	}
-	return neededZone(staying)
-}
-
 var causeZoneNeeded = declareCause(cause{
 	name: "zone_needed", severity: Warning, subject: subjectHealing,
 	page: "docs/operate/nodes.md#zones",
@@ -146,9 +130,6 @@ func neededZones(v *View) []Finding {
 		return []Finding{f}
 	}
 	f.advise(v.spreadSteps(crowd)...)
-	if len(zonesOf(v.Voters)) >= minZones {
-		f.advise(v.shrinkSteps(crowd)...)
-	}
 	if len(v.presentZones()) < minZones {
 		f.saw("the members remember voters in the zones %s", listed(v.spannedZones()))
 		f.adviseIf(when(ifChosen, nil, "the cluster need not outlive a zone"), do(actReconfigure,
@@ -185,24 +166,5 @@ func (v *View) spreadSteps(crowd []*Replica) []Step {
 			run("raft-client cluster demote %d", leaving.ID).
 				saying("take a vote from zone %s", leaving.zone())}
 	}
-	add := v.startNewBeside(staying)
-	switch {
-	case len(v.Voters) >= fullVoters:
-		return []Step{add, do(actWait, "wait until it is a spare"),
-			run("raft-client cluster remove %d", crowd[0].ID).
-				saying("give it the place of a voter in zone %s", leaving.zone())}
-	case isOdd:
-		return []Step{add, askAgain("once it is a spare, for the commands that give it a vote")}
-	}
-	return []Step{add}
-}
-
-// shrinkSteps returns the removals from the crowd after which the other voters are a majority.
-func (v *View) shrinkSteps(crowd []*Replica) (steps []Step) {
-	others := len(v.Voters) - len(crowd)
-	for _, r := range crowd[:len(crowd)-others+1] {
-		steps = append(steps, run("raft-client cluster remove %d", r.ID))
-	}
-	steps[0].Text = "or shrink"
-	return steps
+	return []Step{v.startNewBeside(staying), askAgain("once it has joined")}
 }

@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -47,13 +46,13 @@ func TestZoneWithoutWhichNoMajorityIsLeft(t *testing.T) {
 		{"aaa", "a", "", nil},
 		{"aab", "b", "", nil},
 		{"a", "bc", "", nil}, // the leader promotes both
-		{"aabc", "", "", []string{"in zone b or c", "or shrink"}},
-		{"aaabc", "", "", []string{"in zone b or c", "remove 1", "or shrink"}},
+		{"aabc", "", "", []string{"in zone b or c"}},
+		{"aaabc", "", "", []string{"in zone b or c"}},
 		{"aab", "c", "", []string{"promote 4", "wait", "demote 2"}},
 		{"aba", "bc", "abc", []string{"promote 5", "demote 3"}},
 		{"aaabb", "c", "", []string{"promote 6", "demote 3"}},
 		{"aabb", "c", "", []string{"promote 5"}},
-		{"aab", "", "abc", []string{"in zone c", "ask why again", "restart"}},
+		{"aab", "", "abc", []string{"in zone c", "cluster why again", "restart"}},
 		{"ab", "", "abc", []string{"in zone c", "restart"}},
 		{"aaa", "bc", "", []string{"promote 4", "demote 3"}},
 	} {
@@ -63,9 +62,6 @@ func TestZoneWithoutWhichNoMajorityIsLeft(t *testing.T) {
 		}
 		if c.advice != nil {
 			s.causes = "warning zone_needed"
-		}
-		if !slices.Contains(c.advice, "or shrink") {
-			s.lacks = []string{"or shrink"}
 		}
 		t.Run(c.voters+"+"+c.spares, s.check)
 	}
@@ -87,15 +83,14 @@ func TestDeadVoterIsReplacedInItsZone(t *testing.T) {
 			return w
 		}
 	}
-	const stops = "stops if zone a fails"
 	for name, s := range map[string]scenario{
 		"a spare in another zone": {dead("abc", "a", "abc"), "error down",
-			[]string{"no spare in a suitable zone", "a host in zone c", stops, "cluster remove 3"},
-			[]string{"gives its vote"}},
+			[]string{"no spare in a suitable zone", "a host in zone c"},
+			[]string{"gives its vote", "cluster remove"}},
 		"no spare": {dead("abc", "", "abc"), "error down",
-			[]string{"a host in zone c", stops, "cluster remove 3"}, nil},
+			[]string{"a host in zone c"}, []string{"cluster remove"}},
 		"a spare in its zone": {dead("abc", "ac", "abc"), "error down",
-			[]string{"gives its vote to a spare (node 5)", "cluster remove 3"}, []string{stops}},
+			[]string{"gives its vote to a spare (node 5)", "cluster remove 3"}, nil},
 		"two zones": {dead("aba", "a", ""), "error down",
 			[]string{"gives its vote to a spare (node 4)", "cluster remove 3"}, []string{"zone"}},
 		"a zone has the majority already": {dead("aab", "c", ""), "error down", nil,

@@ -23,7 +23,7 @@ func TestWhyWithoutATokenHasARemedy(t *testing.T) {
 		o.Must("access enable")
 		o.Pass(time.Second)
 		for output, want := range map[string][]string{
-			"table": {"error denied: node 1, node 2, node 3 could not", "next  ask again with RAFT_TOKEN"},
+			"table": {"error denied: ", "at nodes 1, 2 and 3", "1. ask again with RAFT_TOKEN"},
 			"json":  {`"error":"unauthenticated"`, `"healthy":false`, `"act":"log_in"`},
 		} {
 			y := asking{endpoints: o.known()}

@@ -149,10 +149,12 @@ func hasWrongClock(o *operator) bool {
 
 func beganOld(o *operator) bool { return o.Has("old-level") }
 
-// checkFinding checks that a finding is true, and has a remedy.
+// checkFinding checks that a finding is true, and has a guide and a few remedies.
 func checkFinding(o *operator, y asking, f diagnose.Finding) {
 	o.tally.checkDeletions(f)
-	o.demand(ruleCured, "remedies", len(f.Remedies) > 0, "%s has no remedy", f.Cause)
+	n := len(f.Remedies)
+	o.demand(ruleCured, "remedies", n > 0 && n <= diagnose.MaxRemedies && f.Guide != "",
+		"%s has %d remedies, and the guide %q", f.Cause, n, f.Guide)
 	isKnown := !slices.ContainsFunc(f.Machines, func(name string) bool {
 		return name != core.DefaultMachine && !o.tally.has(name)
 	})

@@ -25,8 +25,9 @@ func holds(o *operator, c *diagnose.Condition, persists bool) bool {
 		})
 	case "disks_lost":
 		return all(func(h *host) bool {
-			isSeen := h.Node != nil && !h.isUnreached // one that is cut off may have intact replicas
-			return h.isRetired || h.isHarmed && h.spare == nil && (h.isEmpty || isSeen)
+			isSeen := h.Node != nil && !h.isUnreached  // one that is cut off may have intact replicas
+			isLeftOver := h.isRemoved && h.Node == nil // an earlier remedy reads it, if it has more
+			return h.isRetired || isLeftOver || h.isHarmed && h.spare == nil && (h.isEmpty || isSeen)
 		})
 	case "dir_gone":
 		return all(func(h *host) bool { return h.isEmpty })
@@ -43,7 +44,7 @@ func isPossible(o *operator, r diagnose.Remedy) (doesSomething bool) {
 		switch {
 		case acts[s.Act] == nil,
 			s.Act == "start_node" && len(r.Steps) == 1 && !some(o.canStart) && !o.missesGateway(),
-			// A finding offers each removed node that may have a replica, also one that was read already.
+			// A node that has missed a removal may name a node that was stopped for ever.
 			s.Act == "start_node" && s.Nodes != nil &&
 				!some(func(h *host) bool { return !h.isRemoved || !h.isDismissed }),
 			s.Act == "start_empty" && some(func(h *host) bool { return h.isRetired }),
@@ -62,7 +63,7 @@ func isPossible(o *operator, r diagnose.Remedy) (doesSomething bool) {
 func isURL(word string) bool { return strings.HasPrefix(word, "file://") }
 
 // findLeftover completes a remedy that reads the directory of a removed node which the finding
-// cannot name. It reports false if no such node has a replica. Other remedies stay as they are.
+// cannot name. It reports false unless such a node has the newest copy. Other remedies stay.
 func (o *operator) findLeftover(r diagnose.Remedy) (_ diagnose.Remedy, ok bool) {
 	at := slices.IndexFunc(r.Steps, func(s diagnose.Step) bool {
 		return s.Nodes == nil && slices.Contains(s.Command, "--to-end")
@@ -71,12 +72,14 @@ func (o *operator) findLeftover(r diagnose.Remedy) (_ diagnose.Remedy, ok bool) 
 		return r, true
 	}
 	machine, newest := r.Loses.Machines[0], new(host)
-	for _, h := range o.known() {
-		if h.isRemoved && h.holds[machine] > newest.holds[machine] {
+	for _, id := range o.IDs() {
+		h := o.host(id)
+		isLevel := h.holds[machine] == newest.holds[machine]
+		if h.holds[machine] > newest.holds[machine] || isLevel && !h.isRemoved {
 			newest = h
 		}
 	}
-	if newest.Host == nil {
+	if !newest.isRemoved {
 		return r, false
 	}
 	nodes := []core.NodeID{newest.ID}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
@@ -89,35 +88,20 @@ func fillMemory(remedy string) func(*incident) {
 			}
 			return err
 		}}
-		loss := in.follow(remedy, h)
-		if in.Directory().Find(hoard, directory.Ready) == nil {
-			in.mustName(loss, hoard)
-		} else {
-			in.mustGrow(rows)
-		}
+		in.follow(remedy, h)
+		in.mustGrow(rows)
 		h.widen = nil
 		in.cure()
 	}
-}
-
-// fillAllMemory leaves no member with room for the machine. The node that is added has more.
-func fillAllMemory(in *incident) {
-	h := in.createHoard()
-	in.setMemory(littleMemory)
-	in.Host(4).MemoryLimit.Store(muchMemory)
-	rows := in.fillHoard(core.CodeMemoryFull)
-	in.take(in.cause, "cluster add", h)
-	in.follow("machine set", h)
-	in.mustGrow(rows)
-	in.cure()
 }
 
 // fillDisk lets a machine outgrow the space that other programs leave.
 func fillDisk(in *incident) {
 	h := in.createHoard()
 	h.Volume.Fill(4 << 20)
-	in.fillHoard(core.CodeDiskFull)
-	in.mustName(in.follow("machine drop", h), hoard)
+	rows := in.fillHoard(core.CodeDiskFull)
+	in.follow("free_space", h)
+	in.mustGrow(rows)
 	in.cure()
 }
 

@@ -116,24 +116,22 @@ func forkLogs(in *incident) {
 
 // damageTable damages a table of pebble on the node with the only replica of a machine. The store
 // cannot repair it.
-func damageTable(remedy string) func(*incident) {
-	return func(in *incident) {
-		h := holders(in.operator, single)[0]
-		in.reboot(h) // the start writes a table
-		in.write()
-		tables, err := filepath.Glob(filepath.Join(h.Dir(), "pebble", "*.sst"))
-		in.Check(err)
-		file, err := os.OpenFile(tables[0], os.O_WRONLY, 0)
-		in.Check(err)
-		_, err = file.WriteAt([]byte("damage"), 16)
-		in.Check(err)
-		in.Check(file.Close())
-		in.Pass(12 * time.Second)
-		h.isHarmed = true
-		in.follow(remedy, h)
-		in.tally.givenUp = nil // "no write is lost if none follows the backups"
-		in.cure()
-	}
+func damageTable(in *incident) {
+	h := holders(in.operator, single)[0]
+	in.reboot(h) // the start writes a table
+	in.write()
+	tables, err := filepath.Glob(filepath.Join(h.Dir(), "pebble", "*.sst"))
+	in.Check(err)
+	file, err := os.OpenFile(tables[0], os.O_WRONLY, 0)
+	in.Check(err)
+	_, err = file.WriteAt([]byte("damage"), 16)
+	in.Check(err)
+	in.Check(file.Close())
+	in.Pass(12 * time.Second)
+	h.isHarmed = true
+	in.follow("stop_clients", h)
+	in.tally.givenUp = nil // "no write is lost if none follows the backups"
+	in.cure()
 }
 
 // startInOtherCluster starts a member on an empty directory with another --cluster. If it is also
@@ -153,6 +151,7 @@ func startInOtherCluster(isAlone bool) func(*incident) {
 			"set_aside": onEach(func(o *operator, h *host) {
 				o.end(h)
 				h.wipe()
+				delete(in.clusters, h.ID)
 			}),
 			"start_empty": func(o *operator, s diagnose.Step) error {
 				if at := slices.Index(s.Flags, "--cluster"); at >= 0 {
@@ -161,7 +160,11 @@ func startInOtherCluster(isAlone bool) func(*incident) {
 				return startEmpty(o, s)
 			},
 		}
-		in.follow("start_empty[", h)
+		if isAlone {
+			in.follow(fmt.Sprint("set_aside", idsOf([]*host{h})), h)
+		} else {
+			in.follow("start_empty[", h)
+		}
 		in.cure()
 	}
 }

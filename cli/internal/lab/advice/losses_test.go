@@ -40,9 +40,11 @@ func TestRemediesLeadToTheNewestCopy(t *testing.T) {
 				for _, h := range all[1:][:c.back] {
 					o.launch(h)
 				}
-				o.cure() // which demands each acknowledged write that is not given up
-				if o.tally.givenUp != nil {
-					t.Errorf("writes to %q were given up, though all logs can be read", o.tally.givenUp)
+				o.tally.observe()
+				want := o.tally.acknowledged[replicated]
+				o.cure() // which sets acknowledged to what the machine has
+				if got := o.tally.acknowledged[replicated]; got < want {
+					t.Errorf("got %d of %d writes, though all logs can be read", got, want)
 				}
 			})
 		})
@@ -162,7 +164,7 @@ func TestMachineIsSavedFromANodeThatHadJoined(t *testing.T) {
 			o.end(lost)
 			lost.wipe()
 		}
-		mustCure(o, "other_history")
+		mustCure(o, "machine_no_quorum")
 	})
 }
 

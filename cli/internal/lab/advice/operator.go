@@ -168,7 +168,7 @@ func (o *operator) askStruck() {
 // follow carries out the first remedy that applies, and reports whether there was one. The operator
 // concludes that a problem persists only when nothing else is left to do.
 func (o *operator) follow(findings []diagnose.Finding, persists bool) bool {
-	for _, f := range findings {
+	for _, f := range asRead(findings) {
 		for i, r := range f.Remedies {
 			key := fmt.Sprint(f.Cause, f.Nodes, f.Machines, summary(r))
 			r, hasHost := o.findLeftover(r)

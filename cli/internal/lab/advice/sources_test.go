@@ -99,7 +99,7 @@ func (s ruleSources) losingCauses() []string {
 func TestAdviceThatGivesUpDataIsNeverExcused(t *testing.T) {
 	causes := readRuleSources(t).losingCauses()
 	t.Logf("the advice of these may give up data: %s", strings.Join(causes, " "))
-	for _, known := range []string{"no_memory", "set_back", "down", "forming", "files_damaged"} {
+	for _, known := range []string{"no_room", "set_back", "down", "forming", "files_damaged"} {
 		if !slices.Contains(causes, known) {
 			t.Errorf("got the causes %q, want %s among them", causes, known)
 		}

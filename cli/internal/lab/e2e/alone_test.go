@@ -39,7 +39,6 @@ func TestAdviceOfTidelockNamesNoLink(t *testing.T) {
 	other := regexp.MustCompile(`raft-(client|node) \S`)
 	for line, advice := range map[string]string{
 		"client cluster status":                "cluster why",
-		"client cluster why":                   "cluster why --data",
 		"client put x " + large:                "machine set", // from a node, in JSON
 		"client get x --context gone":          "context add", // on standard error
 		"client lock l --context gone -- true": "context add", // from the second process

@@ -208,10 +208,11 @@ func removedReplicaJob(s *site) {
 	h.await(`(?m)^OK`, "raft-client cluster remove %d --force", s.spare.id)
 	s.spare.node.Signal(s.t, syscall.SIGCONT)
 	s.forget(s.spare)
-	line := h.await(`raft-client cluster snapshot save [^\n;]*`, "raft-client cluster why || true")
-	file := regexp.MustCompile(`save (\S+)`).FindStringSubmatch(line)[1]
-	h.run("%s", line).is(`^OK`)
-	h.run("raft-client export kv --snapshot %s", file).is(`"kept"`)
+	h.awaitFinding("removed")
 	s.spare.node.Stop(s.t)
+	line := h.await(`tidelock log replay DIR [^\n;]*`, "raft-client cluster why || true")
+	file := regexp.MustCompile(`save (\S+)`).FindStringSubmatch(line)[1]
+	s.spare.run("%s", strings.Replace(line, "DIR", s.spare.data(), 1)).ok()
+	s.spare.run("raft-client export kv --snapshot %s", file).is(`"kept"`)
 	h.run("raft-client machine drop notes --confirm notes").ok()
 }

@@ -79,7 +79,7 @@ func downJob(s *site) {
 	}
 	s.desk.run("raft-client cluster status").exits(exit.Unhealthy, `(?m)^1 +unreachable`)
 	line := s.entrance.run("raft-client cluster why").
-		find(`on the host of node 1.*: (raft-client cluster why .*)`)
+		find(`on the host of node 1.*: (tidelock cluster why .*)`)
 	h.run("%s", strings.Replace(line, "DIR", h.data(), 1)).exits(exit.Unhealthy, `error down: node 1 `)
 	h.run("tidelock wal verify %s", h.data()).ok()
 	h.run("tidelock wal dump %s | wc -l", h.data()).is(`^[1-9]`)

@@ -67,7 +67,7 @@ func TestTwoOfThreeLostForGood(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.why(t, "error no_quorum: no quorum: 1 of 3 voters")
+	c.why(t, "error no_quorum: only 1 of 3 voters")
 	Eventually(t, "the survivor to know no leader", func() bool { return c.Status(t)[1].Leader == 0 })
 	c.tool(t, append(recovering, "--plan")...).Want(t, exit.Usage, "is in use: stop the node first")
 	c.Client(t, "cluster", "health", "--timeout", "3s").Want(t, exit.Unhealthy, `"error":"unhealthy"`)

@@ -33,7 +33,7 @@ var advice = []Mutant{
 		Old:  "case s == nil && r.host.IsStored(g.ID):", New: "case false:",
 	}, {
 		Name: "advice: a machine is recovered onto more nodes than are left",
-		File: "transport/api/diagnose/losses.go", Parts: "data-losses", Rule: "cured",
+		File: "transport/api/diagnose/shortages.go", Parts: "data-losses", Rule: "cured",
 		Old: "if !a.view.hasRoomFor(m) {", New: "if false {",
 	}, {
 		Name: "advice: a wrong address is called a wrong certificate",

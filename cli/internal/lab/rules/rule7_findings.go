@@ -123,6 +123,8 @@ func checkFindings(h *History, v *Verdict) {
 				slices.Contains(r.Confirmed, i)
 			v.judge("findings "+f.Cause, isTrue || t.Allows(f), r.End,
 				"in %v, cluster why says %s: %s %q", t, f.Cause, f.Text, f.Evidence)
+			v.judge("remedies", len(f.Remedies) <= diagnose.MaxRemedies, r.End,
+				"in %v, %s has too many remedies: %q", t, f.Cause, f.Next)
 		}
 		s.checkComplete(v)
 	}

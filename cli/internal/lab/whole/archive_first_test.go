@@ -49,13 +49,13 @@ func TestAdvisedRestoreOfAMachineBringsBackWhatItsSurvivorLacks(t *testing.T) {
 		}
 		_, told, _ := strings.Cut(o.run(all, "cluster why"), "machine_no_quorum")
 		before, told, _ := strings.Cut(told, "file://"+dir+" --plan\n")
-		holders := fmt.Sprintf("only node %d, node %d, node %d have:\n", a.Replicas[0], a.Replicas[1],
+		holders := fmt.Sprintf("only nodes %d, %d and %d have):\n", a.Replicas[0], a.Replicas[1],
 			a.Replicas[2])
 		if !strings.Contains(before, holders) || strings.Contains(before, "--force") {
 			t.Errorf("got %s, want the holders, and the test as the first step", before)
 		}
 		told, _, _ = strings.Cut(told, "cluster recover")
-		command := regexp.MustCompile(`raft-client (.*?)( --endpoints.*)?\n`)
+		command := regexp.MustCompile(`tidelock (.*?)( --endpoints.*)?\n`)
 		steps := command.FindAllStringSubmatch(told, -1)
 		if len(steps) != 3 || !strings.HasSuffix(steps[2][1], "--replicas 3") {
 			t.Fatalf("got %s, want a removal, a drop and a restore", told)

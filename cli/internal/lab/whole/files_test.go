@@ -107,7 +107,7 @@ func TestOnlyTheAdvisedCommandRemovesWhatIsSetAside(t *testing.T) {
 			remedies = append(remedies, found.Remedies...)
 		}
 		for _, remedy := range remedies {
-			if s := remedy.Steps[0]; s.Act == "delete_aside" {
+			if s := remedy.Steps[len(remedy.Steps)-1]; s.Act == "delete_aside" {
 				for _, path := range s.Command[3:] {
 					f.Check(h.RemoveAll(path))
 				}

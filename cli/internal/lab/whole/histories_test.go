@@ -301,7 +301,7 @@ func TestOldHostsReturn(t *testing.T) {
 				e.wantWriters(old, 0)
 				e.wantWriters(hosts, len(hosts))
 				for _, at := range [][]*Host{old[:1], hosts[:1], slices.Concat(old, hosts)} {
-					e.wantReport(at, "old hosts have returned", "next  stop node 1 at "+old[0].API)
+					e.wantReport(at, "old hosts have returned", "1. stop node 1 at "+old[0].API)
 				}
 				e.wantChoice(e.connect(), hosts[0])
 				e.wantChoice(earlier, hosts[0])
@@ -376,7 +376,7 @@ func TestOldMajorityReturnsAfterARecovery(t *testing.T) {
 		e.wantWriters(hosts, len(hosts))
 		for _, at := range [][]*Host{old[:1], {survivor}, hosts} {
 			e.wantReport(at, "error other_history", "recovered without this node",
-				"then stop node")
+				"stop it permanently")
 		}
 		for i, c := range []*client.Client{earlier, must(e.connect().On("shop")), e.connect()} {
 			if _, err := c.Do(e.t.Context(), put); err == nil {
@@ -389,7 +389,7 @@ func TestOldMajorityReturnsAfterARecovery(t *testing.T) {
 		e.run(old...)
 		e.wantWriters(old, 0)
 		from := fmt.Sprint(old[0].Status().Node)
-		e.wantReport(hosts, "save the newest copy of machine shop")
+		e.wantReport(hosts, "stop it permanently, and keep its data directory")
 		if _, err := e.operate(nil, "cluster", "snapshot", "save", filepath.Join(e.Dir, "shop.snap"),
 			"--on-machine", "shop", "--from", from, "--endpoints", from+"="+old[0].API); err != nil {
 			e.t.Errorf("an old node that serves no clients must still be saved: %v", err)

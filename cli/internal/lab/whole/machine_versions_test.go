@@ -34,7 +34,7 @@ func TestUnfinishedPushIsListedAndReported(t *testing.T) {
 		o.Pass(time.Minute)
 		o.says("123", "cluster why", "warning "+cause+": 5 machines have run different versions")
 		o.says("123", "cluster why", "runs on 4 machines (t-8, t-10, t-11, t-12)\n")
-		o.says("123", "cluster why", "raft-client script push FILE --on-machine 't-*'")
+		o.says("123", "cluster why", "tidelock script push FILE --on-machine 't-*'")
 		o.says("123", "machine list t-* --summary", ": 4 on adder v1, 1 on adder v2\n")
 
 		list := o.Host(2).API + "/v1/machines?"

@@ -159,7 +159,7 @@ func TestMinorityWithoutRoomStallsAndCatchesUp(t *testing.T) {
 					t.Errorf("a query at the stalled replica: got %v, %v", got, err)
 				}
 				operator(h.hosting).says("123", "cluster why", "the "+c.lack+" of node 3 has no free "+
-					"capacity for its")
+					"capacity, so its replica")
 				operator(h.hosting).says("123", "cluster why", "tolerates 0 failures")
 				switch {
 				case !c.getsRoom:

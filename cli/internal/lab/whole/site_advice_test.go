@@ -36,8 +36,7 @@ var advised = []struct {
 	{"cannot_heal", "start a host", noZones(3), false, func(a adviser) { a.stall("start_new") }},
 	{"learner_gone", "remove", noZones(3), false, adviser.loseSpare},
 	{"moved", "no leader", noZones(5), false, adviser.moveWithoutLeader},
-	{"zone_needed", "add", []string{"a", "a", "b"}, false, func(a adviser) { a.crowd("start_new") }},
-	{"zone_needed", "remove", []string{"a", "a", "b"}, false, func(a adviser) { a.crowd("shrink") }},
+	{"zone_needed", "add", []string{"a", "a", "b"}, false, adviser.crowd},
 	{"zone_needed", "exchange", []string{"a", "b", "c"}, false, adviser.removeZone},
 	{"zone_needed", "forget", []string{"a", "b", "c"}, false, adviser.giveUpZone},
 }
@@ -298,20 +297,22 @@ func (a adviser) moveWithoutLeader() {
 }
 
 // crowd grows a cluster from two zones to three, while one of them keeps its majority.
-func (a adviser) crowd(remedy string) {
+func (a adviser) crowd() {
 	addIn(a.Site, "a")
 	addIn(a.Site, "c")
 	a.AwaitSettled()
 	a.Adopt()
-	a.follow("zone_needed", remedy)
+	a.follow("zone_needed", "start_new")
 }
 
 // loseZone removes the dead voter of zone c, so that a spare gives zone a the majority.
 func (a adviser) loseZone() {
 	addIn(a.Site, "a")
 	a.AwaitSettled()
+	id := a.Hosts[2].Seen().Node
 	a.Kill(a.Hosts[2])
-	a.follow("down", "cluster remove")
+	a.Pass(3 * time.Second)
+	a.run([]string{"raft-client", "cluster", "remove", fmt.Sprint(id)})
 	a.AwaitSettled()
 	a.Adopt()
 }

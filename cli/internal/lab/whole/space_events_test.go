@@ -32,7 +32,7 @@ func TestSizeLimitFreesADiskThatEventsHaveFilled(t *testing.T) {
 		o.says("1", "call tell --on-machine a", "Events take")
 		o.says("1", "machine list", "MiB of events")
 		o.says("1", "cluster why", "events that the script has emitted take")
-		o.says("1", "cluster why", "raft-client machine set a --max-size 5MiB")
+		o.says("1", "cluster why", "tidelock machine set a --max-size SIZE")
 		o.says("1", "machine set a --max-size 5MiB", "max-size=5MiB")
 		o.Pass(10 * time.Second)
 		for range 80 {

@@ -164,7 +164,7 @@ func TestDrillUnderAnotherNameIsAStranger(t *testing.T) {
 		outdated := slices.Concat([]*Host{old}, f.living)
 		f.publish(outdated)
 		f.Pass(noticeTime)
-		f.wantFindings("in outdated DNS", outdated)
+		f.wantFindings("in outdated DNS", outdated, "wrong_cluster")
 		if out, _ := f.operate([]*Host{old}, "cluster", "why"); strings.Contains(out, "other_history") {
 			t.Errorf("the drill reports production: %s", out)
 		}
