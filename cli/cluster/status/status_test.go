@@ -189,7 +189,7 @@ func TestWideRowsAreCut(t *testing.T) {
 
 func TestNobodyAnswers(t *testing.T) {
 	got := new(connecttest.Cluster).Run(t, New, "", "status", "--endpoints", "h:9")
-	check(t, got, exit.Unavailable, "no node answers at ",
+	check(t, got, exit.Unavailable, "no node answers at h:9",
 		"NODE  ROLE         TERM  COMMIT  APPLIED  LAG  CONTACT  PROBLEM",
 		"-     unreachable  -     -       -        -    -        dial h:9: connection refused",
 		"see raft-client cluster why for details")

@@ -14,13 +14,13 @@ func TestConsequenceIsOneLineUnlessAllAreAskedFor(t *testing.T) {
 	}}}
 	r := diagnose.Report{Headline: "h", Findings: []diagnose.Finding{
 		{Severity: "error", Cause: "a", Text: "A", Evidence: []string{"x"}, Remedies: remedies,
-			Guide: "docs/a.md"},
+			Guide: "the guide"},
 		{Severity: "warning", Cause: "b", Text: "B", Evidence: []string{"y"}, Follows: "a"},
 	}, Unsafe: []diagnose.Hazard{{Reason: "a machine has no leader", Machines: []string{"m"}}}}
 	const (
 		cause = "h\n\nerror a: A\n  x\n"
 		steps = "  1. tidelock machine describe raft-client\n     then: tidelock node init\n" +
-			"  More: docs/a.md\n"
+			"  More: the guide\n"
 	)
 	for all, want := range map[bool]string{
 		false: cause + "  also b: B\n" + steps,

@@ -154,9 +154,9 @@ func (v *View) dirOf(id core.NodeID) (dir string) {
 	return dir
 }
 
-// fitToDiscovery rewrites the remedies of a finding for nodes with discovery, which are always
+// FitToDiscovery rewrites the remedies of a finding for nodes with discovery, which are always
 // started by the same command.
-func (v *View) fitToDiscovery(f *Finding) {
+func (v *View) FitToDiscovery(f *Finding) {
 	remedies := f.Remedies
 	f.Remedies, f.Next = []Remedy{}, []string{}
 	for _, r := range remedies {

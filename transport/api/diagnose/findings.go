@@ -71,7 +71,7 @@ func (v *View) Findings() []Finding {
 // done so for its own.
 func (v *View) Finish(f *Finding) {
 	f.Guide = cmp.Or(f.cause().page, f.Guide) // a witness may run a later version
-	v.fitToDiscovery(f)
+	v.FitToDiscovery(f)
 }
 
 // ownFindings returns the findings about the nodes and the default group.

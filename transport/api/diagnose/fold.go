@@ -18,7 +18,8 @@ func Fold(findings []Finding) (list []Finding) {
 	}
 	kinds, byKind, root := make([]kind, len(findings)), map[kind][]int{}, 0
 	for i, f := range findings {
-		if kinds[i] = (kind{f.Cause, f.Severity, root}); f.Follows == "" {
+		kinds[i] = kind{f.Cause, f.Severity, root}
+		if f.Follows == "" {
 			kinds[i].root, root = 0, i+1
 		}
 		if len(f.Machines) > 0 {

@@ -258,7 +258,8 @@ func (v *View) withholdLosses(findings []Finding) {
 			continue
 		}
 		f.saw("some nodes could not be asked, so nothing is advised that gives up data")
-		if f.Remedies = kept; len(kept) == 0 {
+		f.Remedies = kept
+		if len(kept) == 0 {
 			f.advise(seeOthers())
 		}
 	}

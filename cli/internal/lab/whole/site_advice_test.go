@@ -303,6 +303,8 @@ func (a adviser) crowd() {
 	a.AwaitSettled()
 	a.Adopt()
 	a.follow("zone_needed", "start_new")
+	a.AwaitSettled()
+	a.follow("zone_needed", "cluster demote")
 }
 
 // loseZone removes the dead voter of zone c, so that a spare gives zone a the majority.
