@@ -165,6 +165,8 @@ func machinesWithoutQuorum(v *View) []Finding {
 				text += fmt.Sprintf("; node %d was given up in the recovery of the cluster", r.ID)
 			case !v.isMember(r.ID):
 				text += fmt.Sprintf("; node %d was removed from the cluster", r.ID)
+			case m.closed[r.ID] != nil && m.closed[r.ID].Damaged:
+				text += fmt.Sprintf("; the replica of node %d is damaged: %s", r.ID, m.closed[r.ID].Error)
 			case m.closed[r.ID] != nil:
 				text += fmt.Sprintf("; the replica of node %d is not open: %s", r.ID, m.closed[r.ID].Error)
 			case r.Group == nil && v.isSurveyed(r.ID):

@@ -196,7 +196,7 @@ var machineCases = map[string]struct {
 		h.only(0, 1)
 		h.replica(0, 1).Error, h.replica(0, 1).Damaged = "a wrong sum", true
 	}, "machine_no_quorum replica_fails", -1, []string{"gives up all data of machine m0",
-		"machine restore m0 FILE --replicas 1"}},
+		"node 1 is damaged", "machine restore m0 FILE --replicas 1"}},
 	"the only replica has no log": {func(h *hosting) {
 		h.only(0, 1)
 		h.replica(0, 1).Error, h.replica(0, 1).Damaged = directory.NoLog, true
