@@ -13,6 +13,7 @@ import sys
 import warnings
 from types import FrameType
 from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple
+from unittest import mock
 
 import tidelock
 from support import PATIENCE, Case, eventually
@@ -173,6 +174,38 @@ class Exceptions(Case):
 
     def test_of_a_queued_task(self) -> None:
         self.check_tasks(True)
+
+    def test_in_the_codec_of_a_host(self) -> None:
+        def ring(frame: FrameType, event: str, _: Any) -> None:
+            if event == "call" and frame.f_globals["__name__"] == "encodings.idna":
+                raise error
+
+        "imported".encode("idna")
+        tls_url = self.relay.url.replace("http://127.0.0.1", "https://localhost")
+        for url, error in itertools.product((self.relay.url, tls_url),
+                                            (KeyboardInterrupt(), ValueError("mine"))):
+            with self.assertRaises(type(error)) as caught:
+                client = self.connect(url, timeout=PATIENCE / 6)
+                sys.setprofile(ring)
+                try:
+                    client.query("get")
+                finally:
+                    sys.setprofile(None)
+            self.assertIs(caught.exception, error)
+
+    def test_at_the_start_of_a_thread(self) -> None:
+        def start(thread: object) -> None:
+            try:
+                raise error
+            except ValueError:
+                raise KeyError(thread)  # as Thread.start does if the thread has begun
+
+        error = ValueError("mine")
+        client = self.connect(self.relay.url.replace("127.0.0.1", "localhost"))
+        with mock.patch("threading.Thread.start", start), self.assertRaises(ValueError) as caught:
+            client._engine().dispatcher._loop.start()
+        self.assertIs(caught.exception, error)
+        self.assertEqual(client.call("echo", [1]), 1)
 
     def test_informational_answers_are_skipped(self) -> None:
         def inform(data: bytes, sock: socket.socket) -> bool:

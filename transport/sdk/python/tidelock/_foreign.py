@@ -6,6 +6,7 @@ client must pass such an exception on, and must not retry as it does after a soc
 
 import socket
 import ssl
+import sys
 from typing import Optional, Type
 
 
@@ -47,3 +48,22 @@ class Suppress:
 
     def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> bool:
         return error is not None and isinstance(error, self._kinds) and not is_foreign(error)
+
+
+class Unwrap:
+    """Raises the exception that has interrupted the standard library, in place of its substitute.
+
+    Before Python 3.12, a codec such as idna raises a copy with another message. Thread.start raises
+    KeyError if it cleans up after a thread that has begun.
+    """
+
+    def __enter__(self) -> None:
+        self._handled = sys.exc_info()[1]  # the context of any exception in the block
+
+    def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
+        first = error and (error.__cause__ or error.__context__)
+        if first is None or first is self._handled:
+            return
+        is_copy = type(first) is kind and "codec failed" in str(error)
+        if is_copy or kind is KeyError:
+            raise first from None

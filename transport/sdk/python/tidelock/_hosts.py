@@ -1,5 +1,6 @@
 """The addresses of a host. Only the first lookup of a name is waited for."""
 
+import _thread
 import ipaddress
 import math
 import socket
@@ -7,7 +8,7 @@ import threading
 import time
 from typing import Callable, List, Optional
 
-from ._foreign import Suppress, is_foreign, is_of_handler
+from ._foreign import Suppress, Unwrap, is_foreign, is_of_handler
 from ._jobs import Flag, check_threads
 from ._sockets import Address, Patience, connect, timed_out
 
@@ -102,15 +103,17 @@ class Host:
     def _start_thread(self, lookup: _Lookup) -> bool:
         with Suppress(RuntimeError):  # at exit, no thread can start
             check_threads()
-            threading.Thread(target=self._run, args=(lookup, True), name="tidelock resolver",
-                             daemon=True).start()
+            # An exception can break Thread.start midway, and is lost in a Thread's finalizer.
+            _thread.start_new_thread(self._run, (lookup, True))
             return True
         return False
 
     def _run(self, lookup: _Lookup, may_block: bool) -> None:
         try:
             if may_block:
-                self._keep(list(socket.getaddrinfo(self._name, self._port, 0, socket.SOCK_STREAM)))
+                with Unwrap():
+                    found = socket.getaddrinfo(self._name, self._port, 0, socket.SOCK_STREAM)
+                self._keep(list(found))
         except Exception as error:
             if is_of_handler(error):
                 raise

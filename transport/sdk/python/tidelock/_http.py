@@ -13,7 +13,7 @@ import time
 import urllib.parse
 from typing import Any, Callable, Dict, Generic, List, NamedTuple, Optional, Set, Tuple, TypeVar
 
-from ._foreign import Suppress, is_foreign
+from ._foreign import Suppress, Unwrap, is_foreign
 from ._heads import BadResponse, Body, Response, split
 from ._histories import History, history_in
 from ._hosts import Host
@@ -273,8 +273,9 @@ class Link:
             return
         if route.proxy:
             await self._tunnel(route.proxy)
-        self._sock = secure = route.tls().wrap_socket(
-            self._sock, server_hostname=route.url.hostname, do_handshake_on_connect=False)
+        with Unwrap():
+            self._sock = secure = route.tls().wrap_socket(
+                self._sock, server_hostname=route.url.hostname, do_handshake_on_connect=False)
         await shake_hands(secure, self.patience)
 
     async def _exchange(self, request: Request, data: memoryview, received: bytes = b"") -> None:
@@ -336,7 +337,8 @@ def _lines(headers: Dict[str, str]) -> str:
 
 
 def _ascii(host: str) -> str:
-    return host if host.isascii() else host.encode("idna").decode()
+    with Unwrap():
+        return host if host.isascii() else host.encode("idna").decode()
 
 
 def _address(url: urllib.parse.SplitResult) -> Tuple[str, int]:

@@ -17,7 +17,7 @@ import threading
 import time
 from typing import Any, Callable, Coroutine, Deque, Generator, List, Optional, Set, Tuple, Union
 
-from ._foreign import Suppress
+from ._foreign import Suppress, Unwrap
 
 Task = Callable[[], object]
 Steps = Coroutine[Any, Any, None]
@@ -181,7 +181,8 @@ class Loop:
                 return
             if not self._is_prepared:
                 self._prepare()
-            threading.Thread(target=self._work, name="tidelock", daemon=True).start()
+            with Unwrap():
+                threading.Thread(target=self._work, name="tidelock", daemon=True).start()
             self.is_started = True
 
     def after(self, seconds: float, task: Task) -> None:
