@@ -1620,6 +1620,8 @@ var Lane = class {
     this.isDueLate = false;
     /** The time of the last answer to a call that its queue has waited for. */
     this.answeredAt = 0;
+    /** When its call that was answered last had begun. */
+    this.answeredBegan = 0;
   }
   /** Undoes take. */
   putBack(flight) {
@@ -1733,8 +1735,11 @@ var Sequence = class extends Lane {
   get attempts() {
     return this.calls.values();
   }
-  /** A further attempt of a command keeps its place. */
+  /** A further attempt of a command keeps its place. Its pause behind earlier ones is queueing. */
   add(attempt) {
+    const last = this.calls.get(attempt.call);
+    if (last && this.answeredBegan <= attempt.limit.began)
+      attempt.queuedAt = last.queuedAt;
     this.calls.set(attempt.call, attempt);
   }
   remove(call) {
@@ -3279,13 +3284,15 @@ var Retries = class {
   }
   /**
    * Reports whether a problem calls for a new token. Any number of tokens may expire while the call
-   * waits, but it ends if the same token is rejected twice, or two fresh ones in a row.
+   * waits, but it ends if the same token is rejected twice, or two fresh ones in a row. The upload
+   * of a large call is no waiting: a token must outlive it.
    */
   mayRenew(problem, token, offeredAt) {
     if (problem.status !== 401 || problem.isDetour)
       return false;
     const before = this.rejected;
-    const wasFresh = !problem.isOfOtherCall && now() - offeredAt < FRESH_TOKEN_SECONDS;
+    const age = (problem.uploadBegan ?? now()) - offeredAt;
+    const wasFresh = !problem.isOfOtherCall && age < FRESH_TOKEN_SECONDS;
     this.rejected = { token, wasFresh };
     return !before || token !== before.token && !(wasFresh && before.wasFresh);
   }
@@ -3632,6 +3639,10 @@ var SendWindow = class {
     this.used += flight.length;
     return true;
   }
+  /** Reports whether a flight is one large call, which has had its turn on the link. */
+  isLoneUpload(flight) {
+    return flight.attempts.length === 1 && this.flights.has(flight);
+  }
   /** Ends a flight. If it has had an answer, its time shows the speed of the link. */
   release(flight) {
     if (!this.flights.delete(flight))
@@ -3959,6 +3970,8 @@ var Dispatcher = class {
     const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
     if (isStranded)
       problem = problem.with({ status: 0, lacksRoute: false });
+    if (this.window.isLoneUpload(first))
+      problem = problem.with({ uploadBegan: first.began });
     const isOfForm = problem.lacksRoute || problem.isOversize || problem.isOfSharing;
     const blamesNode = isFaulty && !isOfForm;
     if (isStranded || blamesNode) {
@@ -4020,10 +4033,12 @@ var Dispatcher = class {
     if (!flight)
       return;
     const { lane, trip } = flight;
-    if (isProgress(got))
+    if (isProgress(got)) {
       this.slots.noteAnswer(lane, flight);
-    else
+      lane.answeredBegan = attempt.limit.began;
+    } else {
       extendDeadline(attempt, flight);
+    }
     if (got instanceof Problem) {
       call.machine.noteError(origin.sent, got);
       if (got.isTransient)
@@ -4047,7 +4062,7 @@ function rejectQueued({ lane, token }, rejection) {
     const isQueued = !attempt.flight && !attempt.isAnswered;
     if (!isQueued || attempt.token !== token)
       continue;
-    attempt.limit.extend(now() - attempt.queuedAt);
+    extendDeadline(attempt, { answeredAt: now() });
     answer(attempt, problem);
   }
 }

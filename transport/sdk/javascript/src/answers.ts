@@ -50,6 +50,8 @@ export class Problem {
   rejectsToken = false;
   /** The call was not sent, because another call with its token was answered with 401. */
   isOfOtherCall = false;
+  /** When the request began, if it was the upload of one large call. */
+  uploadBegan: number | undefined;
   /** A proxy has answered with a redirect. */
   isRedirect = false;
   /** The call has shared a request, and can be repeated at once in a request of its own token. */

@@ -285,12 +285,14 @@ class Retries {
 
   /**
    * Reports whether a problem calls for a new token. Any number of tokens may expire while the call
-   * waits, but it ends if the same token is rejected twice, or two fresh ones in a row.
+   * waits, but it ends if the same token is rejected twice, or two fresh ones in a row. The upload
+   * of a large call is no waiting: a token must outlive it.
    */
   mayRenew(problem: Problem, token: unknown, offeredAt: number): boolean {
     if (problem.status !== 401 || problem.isDetour) return false;
     const before = this.rejected;
-    const wasFresh = !problem.isOfOtherCall && now() - offeredAt < FRESH_TOKEN_SECONDS;
+    const age = (problem.uploadBegan ?? now()) - offeredAt;
+    const wasFresh = !problem.isOfOtherCall && age < FRESH_TOKEN_SECONDS;
     this.rejected = { token, wasFresh };
     return !before || (token !== before.token && !(wasFresh && before.wasFresh));
   }

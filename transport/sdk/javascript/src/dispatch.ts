@@ -304,6 +304,7 @@ export class Dispatcher {
     // A command that has a ticket needs a newer node.
     const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
     if (isStranded) problem = problem.with({ status: 0, lacksRoute: false });
+    if (this.window.isLoneUpload(first)) problem = problem.with({ uploadBegan: first.began });
     const isOfForm = problem.lacksRoute || problem.isOversize || problem.isOfSharing;
     const blamesNode = isFaulty && !isOfForm;
     if (isStranded || blamesNode) {
@@ -359,8 +360,12 @@ export class Dispatcher {
     const { call, flight } = attempt;
     if (!flight) return; // Waits has queued it again
     const { lane, trip } = flight;
-    if (isProgress(got)) this.slots.noteAnswer(lane, flight);
-    else extendDeadline(attempt, flight);
+    if (isProgress(got)) {
+      this.slots.noteAnswer(lane, flight);
+      lane.answeredBegan = attempt.limit.began;
+    } else {
+      extendDeadline(attempt, flight);
+    }
     if (got instanceof Problem) {
       call.machine.noteError(origin.sent, got);
       if (got.isTransient) this.nodes.leave(node, lane.machine, got, call.isLocal);
@@ -384,7 +389,7 @@ function rejectQueued({ lane, token }: Flight, rejection: Problem): void {
   for (const attempt of lane.attempts) {
     const isQueued = !attempt.flight && !attempt.isAnswered;
     if (!isQueued || attempt.token !== token) continue;
-    attempt.limit.extend(now() - attempt.queuedAt);
+    extendDeadline(attempt, { answeredAt: now() });
     answer(attempt, problem);
   }
 }

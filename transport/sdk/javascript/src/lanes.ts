@@ -77,7 +77,7 @@ export class Flight {
  * Extends the deadline of an attempt by its time behind other calls, up to the last answer to one of
  * them. The attempt waits in the queue of a lane, or at the node for its turn in a flight.
  */
-export function extendDeadline(attempt: Attempt, { answeredAt }: Lane | Flight): void {
+export function extendDeadline(attempt: Attempt, { answeredAt }: { answeredAt: number }): void {
   if (answeredAt <= attempt.queuedAt) return;
   attempt.limit.extend(answeredAt - attempt.queuedAt);
   attempt.queuedAt = answeredAt;
@@ -137,6 +137,8 @@ export abstract class Lane {
   isDueLate = false;
   /** The time of the last answer to a call that its queue has waited for. */
   answeredAt = 0;
+  /** When its call that was answered last had begun. */
+  answeredBegan = 0;
   timer: ReturnType<typeof setTimeout> | undefined;
 
   /** Its flights count for the account, which is by default the name of its machine. */

@@ -38,8 +38,10 @@ export class Sequence extends Lane {
     return this.calls.values();
   }
 
-  /** A further attempt of a command keeps its place. */
+  /** A further attempt of a command keeps its place. Its pause behind earlier ones is queueing. */
   add(attempt: Attempt): void {
+    const last = this.calls.get(attempt.call);
+    if (last && this.answeredBegan <= attempt.limit.began) attempt.queuedAt = last.queuedAt;
     this.calls.set(attempt.call, attempt);
   }
 

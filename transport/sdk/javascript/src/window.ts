@@ -39,6 +39,11 @@ export class SendWindow {
     return true;
   }
 
+  /** Reports whether a flight is one large call, which has had its turn on the link. */
+  isLoneUpload(flight: Flight): boolean {
+    return flight.attempts.length === 1 && this.flights.has(flight);
+  }
+
   /** Ends a flight. If it has had an answer, its time shows the speed of the link. */
   release(flight: Flight): void {
     if (!this.flights.delete(flight)) return;

@@ -123,6 +123,46 @@ for (const [name, start] of Object.entries(LOADS)) {
   }));
 }
 
+test("an upload that outlasts every token ends after two", onMockClock(async (t) => {
+  const link = slowLink(t);
+  const isExpired = (given) => seconds() > Number(given.split(".")[2]) + 6;
+  link.serve = (_, { headers }) => isExpired(headers.Authorization || "") && refuse(401, "unauthenticated");
+  const client = clientOf(link, { token: () => `tl.ann.${Math.floor(seconds())}`, timeout: 90 });
+  await assert.rejects(client.call("put", [text(1e6)]), { code: "unauthenticated" });
+  assert.ok(link.carried < 2.1e6, `${link.carried} bytes`);
+}));
+
+/** Answers the commands of each batch, or says busy to those that passes rejects. */
+function ration(link, passes) {
+  link.serve = (url, { body }) => {
+    if (!url.endsWith("/batch") || !body) return undefined;
+    const calls = body.split("\n").map((line) => JSON.parse(line)).filter((line) => line.command);
+    const busy = { error: "busy", status: 429, outcome: "declined", retry_after_ms: 1000 };
+    const lines = calls.map(({ command }, call) =>
+      `${JSON.stringify({ call, ...(passes(command) ? { value: 1, index: 7 } : busy) })}\n`);
+    return new Response(lines.join(""), { headers: NDJSON });
+  };
+}
+
+test("commands outlast the default timeout while a quota lets earlier ones pass", onMockClock(async (t) => {
+  const link = slowLink(t, Infinity);
+  let passed = 0;
+  ration(link, () => passed < 3 * seconds() && ++passed);
+  const client = clientOf(link);
+  await Promise.all(range(90).map(() => client.call("put")));
+  assert.ok(seconds() > 25);
+}));
+
+test("answers to later commands do not keep a declined one waiting", onMockClock(async (t) => {
+  const link = slowLink(t, Infinity);
+  ration(link, (command) => command === "put");
+  const client = clientOf(link);
+  const ended = assert.rejects(client.call("stuck", [], { key: "k" }), { code: "busy" }).then(seconds);
+  const later = range(60).map((i) => sleep(i + 1).then(() => client.call("put", [], { key: `k${i}` })));
+  await Promise.all(later);
+  assert.ok(await ended < 30);
+}));
+
 test("a bulk load finishes on a link that is too slow for a full batch", onMockClock(async (t) => {
   const client = clientOf(slowLink(t, 8000));
   await Promise.all(range(400).map(() => client.call("put", [text(1000)])));

@@ -38,6 +38,8 @@ export declare class Problem {
     rejectsToken: boolean;
     /** The call was not sent, because another call with its token was answered with 401. */
     isOfOtherCall: boolean;
+    /** When the request began, if it was the upload of one large call. */
+    uploadBegan: number | undefined;
     /** A proxy has answered with a redirect. */
     isRedirect: boolean;
     /** The call has shared a request, and can be repeated at once in a request of its own token. */

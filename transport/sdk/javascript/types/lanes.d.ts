@@ -46,7 +46,9 @@ export declare class Flight {
  * Extends the deadline of an attempt by its time behind other calls, up to the last answer to one of
  * them. The attempt waits in the queue of a lane, or at the node for its turn in a flight.
  */
-export declare function extendDeadline(attempt: Attempt, { answeredAt }: Lane | Flight): void;
+export declare function extendDeadline(attempt: Attempt, { answeredAt }: {
+    answeredAt: number;
+}): void;
 /** Collects the attempts for one flight. */
 export declare class Batch {
     private readonly maxLength;
@@ -84,6 +86,8 @@ export declare abstract class Lane {
     isDueLate: boolean;
     /** The time of the last answer to a call that its queue has waited for. */
     answeredAt: number;
+    /** When its call that was answered last had begun. */
+    answeredBegan: number;
     timer: ReturnType<typeof setTimeout> | undefined;
     /** Its flights count for the account, which is by default the name of its machine. */
     constructor(road: Road, key: string, machine: Machine, account?: string);

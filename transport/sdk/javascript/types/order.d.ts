@@ -10,7 +10,7 @@ export declare class Sequence extends Lane {
     private removed;
     get isEmpty(): boolean;
     get attempts(): Iterable<Attempt>;
-    /** A further attempt of a command keeps its place. */
+    /** A further attempt of a command keeps its place. Its pause behind earlier ones is queueing. */
     add(attempt: Attempt): void;
     remove(call: Call): void;
     hasSlot(): boolean;

@@ -12,6 +12,8 @@ export declare class SendWindow {
     get batchLength(): number;
     /** Reports whether a flight may begin. If not, its lane waits. */
     admit(flight: Flight): boolean;
+    /** Reports whether a flight is one large call, which has had its turn on the link. */
+    isLoneUpload(flight: Flight): boolean;
     /** Ends a flight. If it has had an answer, its time shows the speed of the link. */
     release(flight: Flight): void;
     /** Updates answeredAt of a lane from the flights that it waits for. */

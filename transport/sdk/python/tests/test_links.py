@@ -65,6 +65,14 @@ class Slow(Links):
         self.assertEqual(self.gather(30, "x" * (MB // 2), token=token), ["default"] * 30)
         self.assertLess(self.cluster.uploaded, 2 * 15 * MB)
 
+    def test_an_upload_that_outlasts_every_token_ends_after_two(self) -> None:
+        self.cluster.accepts = lambda authorization: self.cluster.released.wait(1.5)
+        token = mock.Mock(side_effect=(f"tl.ann.{i}" for i in range(10)))
+        client = self.connect(self.url, token=token, attempt=PATIENCE)
+        with self.assertRaisesRegex(tidelock.Refused, "unauthenticated"):
+            client.call("put", ["x" * MB], key="k")
+        self.assertEqual(token.call_count, 2)
+
     def test_a_token_that_is_always_new_and_wrong_is_renewed_once(self) -> None:
         self.cluster.accepts = lambda authorization: False
         self.patch("tidelock._calls.OLD_TOKEN_SECONDS", PATIENCE)  # however busy the host is

@@ -295,7 +295,8 @@ class Calls:
             signal = self._runtime.signal()
             answer = await self._submit(Attempt(call, token, signal.set, answer), signal)
         if isinstance(answer, Problem) and 401 in (answer.status, answer.proxy_status):
-            if time.monotonic() - began > OLD_TOKEN_SECONDS and token != whole.caller.rejected:
+            age = (answer.upload_began or time.monotonic()) - began  # it must outlive one upload
+            if age > OLD_TOKEN_SECONDS and token != whole.caller.rejected:
                 answer = answer.replace(is_token_old=True)
             whole.caller.rejected, whole.kept_token = token, None
             if token != offered and token == whole.caller.token:  # _admit ends the next attempt

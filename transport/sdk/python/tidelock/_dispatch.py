@@ -373,6 +373,8 @@ class Dispatcher:
         elif problem.lacks_route and attempts[0].call.ticket:
             node.mark_old()
             problem = outcomes.of_stranded(problem)
+        if flight.is_upload and len(flight.attempts) == 1:
+            problem = problem.replace(upload_began=flight.began)
         is_detour = not flight.lane.is_local and node is not self._nodes.of(machine)
         self._nodes.note(node, problem, machine)
         # A leader that takes no connection must not cost a call its only attempt.

@@ -67,7 +67,8 @@ class Problem:
     other_addresses: int = 0  # if this one has taken no connection, or is of another cluster
     is_late: bool = False  # the deadline of the call has ended the attempt
     is_token_late: bool = False  # the token function has timed out, and may be another user's
-    is_token_old: bool = False  # the rejected token has waited in a queue, or for an upload
+    is_token_old: bool = False  # the rejected token has waited in a queue, or for other uploads
+    upload_began: Optional[float] = None  # if the request was the upload of one large call
     unapplied: float = 0  # the seconds of rule 7
     calls: int = 1  # in the request that has failed
 
