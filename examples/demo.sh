@@ -12,7 +12,7 @@ dir=${CLUSTER_DIR:-$root/cluster}
 [ -x "$root/tidelock" ] || { echo "first: make" >&2; exit 1; }
 
 up() { "$root/tidelock" up "$@" --dir "$dir"; }
-client() { "$root/raft-client" "$@" --endpoints "$endpoints"; }
+client() { "$root/tidelock" "$@" --endpoints "$endpoints"; }
 leader() { client status --timeout 500ms 2>/dev/null | awk '$2 == "leader" { print $1 }' | tail -1; }
 
 # addresses prints where the nodes of the cluster serve clients; nothing if it does not run.
@@ -37,7 +37,7 @@ fail() { printf '\nFAILED: %s\n' "$*" >&2; up logs --lines 5 >&2; exit 1; }
 
 # show COMMAND…: prints a client's command and what it prints.
 show() {
-	echo "$ raft-client $*"
+	echo "$ tidelock $*"
 	client "$@"
 }
 
@@ -46,7 +46,7 @@ expect() {
 	local want=$1 got
 	shift
 	got=$(client "$@") || true
-	echo "$ raft-client $*"
+	echo "$ tidelock $*"
 	echo "$got"
 	[ "$got" = "$want" ] || fail "want $want"
 }

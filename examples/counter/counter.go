@@ -1,6 +1,6 @@
 // Package counter is a machine written in Go: one number that commands add to. It is a plugin in a
-// module outside of Tidelock. It uses the encoding of calls, so that raft-client works with it:
-// raft-client call add 5, raft-client query value.
+// module outside of Tidelock. It uses the encoding of calls, so that tidelock works with it:
+// tidelock call add 5, tidelock query value.
 package counter
 
 import (

@@ -2,7 +2,7 @@
 #
 #   export COMPOSE_FILE=examples/docker/discover.yml COMPOSE_PROJECT_NAME=db
 #   docker compose up -d
-#   docker compose exec node1 raft-node init    # once
+#   docker compose exec node1 tidelock node init    # once
 #   docker compose up -d node4 node5            # to grow
 #
 # Each node is a service, because only so does it get a named volume. The replicas of --scale would
@@ -33,7 +33,7 @@ x-node: &node
     RAFT_API_TLS_CERT: /certs/node.pem
     RAFT_API_TLS_KEY: /certs/node.key
     RAFT_API_TLS_CA: /certs/ca.pem
-    # For docker compose exec node1 raft-client …
+    # For docker compose exec node1 tidelock …
     RAFT_ENDPOINTS: 127.0.0.1:8101
     RAFT_TLS_CA: /certs/ca.pem
     TMPDIR: /data

@@ -1,4 +1,4 @@
-# Turns access control on. The Job waits until raft-node init has formed the cluster, and then adds the
+# Turns access control on. The Job waits until tidelock node init has formed the cluster, and then adds the
 # user admin, who logs in with client-admin.pem. Users are part of the replicated state, so it runs
 # once. A restored cluster has its users already, and needs no Job.
 apiVersion: batch/v1

@@ -1,4 +1,4 @@
-# The nodes. They wait until you run raft-node init once; docs/operate/kubernetes.md has the steps. The
+# The nodes. They wait until you run tidelock node init once; docs/operate/kubernetes.md has the steps. The
 # cluster gives out the ids, so the pod tidelock-N need not be node N.
 # These manifests have not been run on a Kubernetes cluster.
 apiVersion: apps/v1
@@ -63,7 +63,7 @@ spec:
             - {name: RAFT_CONFIG, value: /config/tidelock.ini}
             # Clients are sent to this name, so it must resolve in every namespace.
             - {name: RAFT_ADVERTISE, value: $(POD).tidelock-peers.$(NAMESPACE).svc}
-            # For kubectl exec tidelock-1 -- raft-client …, as the user admin.
+            # For kubectl exec tidelock-1 -- tidelock …, as the user admin.
             - {name: RAFT_ENDPOINTS, value: "$(RAFT_ADVERTISE):8100"}
             - {name: RAFT_TLS_CA, value: /tls/ca.pem}
             - {name: RAFT_TLS_CERT, value: /tls/client-admin.pem}

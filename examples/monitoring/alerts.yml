@@ -9,7 +9,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has the error {{ $labels.cause }}"
-          description: Run raft-client cluster why.
+          description: Run tidelock cluster why.
 
       - alert: TidelockWarning
         expr: max by (job, cause) (tidelock_findings{severity="warning", cause!="learner_gone"}) > 0
@@ -17,7 +17,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} has the warning {{ $labels.cause }}"
-          description: Run raft-client cluster why.
+          description: Run tidelock cluster why.
 
       # The others need no answer from a node, or watch what cluster why does not.
       - alert: TidelockNodeDown
@@ -26,7 +26,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: Run raft-client cluster why.
+          description: Run tidelock cluster why.
 
       - alert: TidelockNoLeader
         expr: max by (job) (up{job=~"tidelock.*"}) unless on (job) tidelock_has_leader == 1
@@ -34,7 +34,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has no leader"
-          description: Nothing can be written. Run raft-client cluster why.
+          description: Nothing can be written. Run tidelock cluster why.
 
       - alert: TidelockFrequentElections
         expr: max by (job) (increase(tidelock_leader_changes_total[15m])) > 5
@@ -112,7 +112,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has no recent backup"
-          description: Run raft-client cluster why.
+          description: Run tidelock cluster why.
 
       - alert: TidelockBackupLost
         expr: max by (job) (tidelock_backup_lost) == 1
@@ -120,7 +120,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The backup location of {{ $labels.job }} has lost a backup"
-          description: Check that its volume is mounted, and run raft-client cluster why.
+          description: Check that its volume is mounted, and run tidelock cluster why.
 
       - alert: TidelockMachineNearLimit
         expr: |
@@ -141,4 +141,4 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The machine {{ $labels.machine }} of {{ $labels.job }} has no recent backup"
-          description: Run raft-client cluster why.
+          description: Run tidelock cluster why.

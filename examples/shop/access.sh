@@ -5,17 +5,17 @@ set -euo pipefail
 umask 077
 
 # Customers have the permissions of the user that is named after their issuer.
-raft-client user add app --no-password
-raft-client role grant app write --on command:place --on command:change --on command:pay \
+tidelock user add app --no-password
+tidelock role grant app write --on command:place --on command:change --on command:pay \
 	--on command:remove --on query:products --on query:order --on query:mine
-raft-client user quota app --connections 32
-raft-client machine set default --max-size 256MiB
+tidelock user quota app --connections 32
+tidelock machine set default --max-size 256MiB
 
-raft-client user add worker --no-password
-raft-client role grant worker write --on query:to_ship --on command:ship
-raft-client token create worker >"$1/worker.token"
+tidelock user add worker --no-password
+tidelock role grant worker write --on query:to_ship --on command:ship
+tidelock token create worker >"$1/worker.token"
 
-raft-client user add root --role admin --no-password
-raft-client token create root >"$1/root.new"
-raft-client access enable
+tidelock user add root --role admin --no-password
+tidelock token create root >"$1/root.new"
+tidelock access enable
 mv "$1/root.new" "$1/root.token" # last, because start.sh takes it for the end of this script

@@ -22,9 +22,9 @@ node --eval "require('./build/mocks.js').serve('$site')" &
 tidelock up --config config.ini
 
 if [ ! -e cluster/root.token ]; then
-	raft-client call stock tea 350 20
-	raft-client call stock cups 1200 3
-	raft-client call stock samovar 25000 1
+	tidelock call stock tea 350 20
+	tidelock call stock cups 1200 3
+	tidelock call stock samovar 25000 1
 	./access.sh cluster
 fi >/dev/null
 
