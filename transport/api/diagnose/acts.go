@@ -62,7 +62,7 @@ func update(id core.NodeID) Step {
 // putBack returns the act of giving nodes the newest copies of their data.
 func putBack(nodes ...core.NodeID) Step {
 	return do(actPutBack, "stop %s, put back the newest copy of the data directory, and start it; "+
-		"keep the directory that this replaces", nodeNames(nodes)).at(nodes...)
+		"keep the directory that this replaces", eachInTurn(nodes)).at(nodes...)
 }
 
 // replaceFile returns the act of repairing one replica. A copy of the whole directory would lack
@@ -70,7 +70,15 @@ func putBack(nodes ...core.NodeID) Step {
 func replaceFile(nodes ...core.NodeID) Step {
 	return do(actReplaceFile, "stop %s, move the damaged file away, put the copy in its place, "+
 		"and start it; keep all other files, which may be newer than their copies",
-		nodeNames(nodes)).at(nodes...)
+		eachInTurn(nodes)).at(nodes...)
+}
+
+// eachInTurn names running nodes that must not stop together, because other machines need them.
+func eachInTurn(nodes []core.NodeID) string {
+	if len(nodes) == 1 {
+		return nodeNames(nodes)
+	}
+	return "each of " + nodeNames(nodes) + " in turn"
 }
 
 // freeSpace returns the act of making room on the disk of a node.

@@ -85,6 +85,7 @@ func (a adviser) adviseNewFiles(id core.NodeID, c *Condition, first []Step) {
 	saveAll := run("raft-client cluster snapshot save FILE --all")
 	switch {
 	case len(v.Voters) < safeReplicas:
+		saveAll = saveAll.saying("node %d may exit at this, and the files above are then the backup", id)
 		f.adviseIf(c, slices.Concat([]Step{do(actFixClients, "stop all clients"), saveOwn}, saves,
 			[]Step{saveAll, restoreCluster()})...)
 	case isNeeded:

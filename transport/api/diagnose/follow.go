@@ -12,6 +12,7 @@ import (
 type consequence struct {
 	causes, effects []cause
 	isLocal         bool // only an effect whose nodes are all among those of the cause
+	isOfMachines    bool // only an effect whose machines are all among those of the cause
 }
 
 // consequences has no cycle. The first row that fits a finding applies.
@@ -24,9 +25,11 @@ var consequences = []consequence{
 			causeMoveStuck, causeCreateStuck, causeDropStuck,
 		},
 	},
+	{causes: []cause{causeNoQuorum}, effects: []cause{causeDown, causeReplicaFails}, isLocal: true},
+	{causes: []cause{causeMachineNoQuorum}, effects: []cause{causeDown}, isLocal: true},
 	{
-		causes:  []cause{causeNoQuorum, causeMachineNoQuorum},
-		effects: []cause{causeDown, causeReplicaFails}, isLocal: true,
+		causes: []cause{causeMachineNoQuorum}, effects: []cause{causeReplicaFails},
+		isLocal: true, isOfMachines: true,
 	},
 	{causes: []cause{causeDown}, effects: []cause{causeUnresolvedName}, isLocal: true},
 	{
@@ -83,8 +86,9 @@ func explainedAt(findings []Finding, i int) int {
 			continue
 		}
 		if at := slices.IndexFunc(findings, func(f Finding) bool {
-			isNear := !c.isLocal || f.covers(effect.Nodes)
-			return f.Severity == Error && f.isOneOf(c.causes) && isNear
+			fitsNodes := !c.isLocal || covers(f.Nodes, effect.Nodes)
+			fitsMachines := !c.isOfMachines || covers(f.Machines, effect.Machines)
+			return f.Severity == Error && f.isOneOf(c.causes) && fitsNodes && fitsMachines
 		}); at >= 0 {
 			return at
 		}
@@ -96,8 +100,8 @@ func (f *Finding) isOneOf(list []cause) bool {
 	return slices.ContainsFunc(list, func(c cause) bool { return c.name == f.Cause })
 }
 
-// covers reports whether there are some nodes, and a finding is about all of them.
-func (f *Finding) covers(nodes []core.NodeID) bool {
-	isOther := func(id core.NodeID) bool { return !slices.Contains(f.Nodes, id) }
-	return len(nodes) > 0 && !slices.ContainsFunc(nodes, isOther)
+// covers reports whether some is not empty, and all has each of its elements.
+func covers[E comparable](all, some []E) bool {
+	isOther := func(e E) bool { return !slices.Contains(all, e) }
+	return len(some) > 0 && !slices.ContainsFunc(some, isOther)
 }

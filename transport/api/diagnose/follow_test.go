@@ -25,6 +25,10 @@ func TestFindingNamesTheCauseThatItFollowsFrom(t *testing.T) {
 			"no_quorum down<no_quorum down<no_quorum machine_no_quorum<no_quorum"},
 		"the host of an only replica": {func(h *hosting) { h.only(0, 3); h.kill(3) },
 			"machine_no_quorum down<machine_no_quorum"},
+		"a failing replica of another machine": {func(h *hosting) {
+			h.only(0, 1)
+			h.replica(0, 1).Error, h.replica(1, 1).Error = "not yet", "no library"
+		}, "machine_no_quorum machine_no_leader replica_fails"},
 		"a full disk": {fullDisk, "stalled disk_low<stalled no_snapshots<stalled"},
 		"another node's disk": {func(h *hosting) {
 			fullDisk(h)

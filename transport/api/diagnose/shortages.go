@@ -217,8 +217,8 @@ func (a adviser) adviseToSalvage(s shortage) bool {
 	save := run("tidelock log replay DIR --on-machine %s --salvage --save %s", name,
 		savedAs(name, id)).at(id).
 		saying("save what is intact, and bring the file here (if this fails, drop nothing)")
-	a.finding.adviseLoss(when(ifChosen, []core.NodeID{id}, "no backup is newer than what is intact"),
-		Loss{[]string{name}, ids(s.away)},
+	c := when(ifChosen, []core.NodeID{id}, "no backup is newer than what is intact")
+	a.finding.adviseLoss(a.andStoppedAreLost(c, s), Loss{[]string{name}, ids(s.away)},
 		append([]Step{stop(id), save, start(id)}, a.replaceBySaved(s.machine, id)...)...)
 	return true
 }
@@ -236,8 +236,19 @@ func (a adviser) adviseOnLeftover(s shortage) {
 			"prints an index above %d; of several files, take the highest)", last)
 	restore := run("raft-client machine restore %s %s", name, file)
 	c := when(ifChosen, nil, "a removed node still has the newest copy of machine %s", name)
-	a.finding.adviseLoss(c, Loss{[]string{name}, union(s.group.Replicas, ids(s.away)...)},
+	loses := Loss{[]string{name}, union(s.group.Replicas, ids(s.away)...)}
+	a.finding.adviseLoss(a.andStoppedAreLost(c, s), loses,
 		append([]Step{save}, a.replace(s.machine, restore)...)...)
+}
+
+// andStoppedAreLost extends the condition of a remedy that replaces a machine. A member that is
+// only stopped may have an intact replica, and the remedy may remove that member by force.
+func (a adviser) andStoppedAreLost(c *Condition, s shortage) *Condition {
+	stopped := a.stoppedAmong(ids(s.away))
+	if len(stopped) == 0 {
+		return c
+	}
+	return when(c.Name, union(c.Nodes, stopped...), "%s, and %s", c.Text, disksLost(stopped...).Text)
 }
 
 // replaceBySaved returns the steps that replace a machine by the copy that was saved from a node.
@@ -258,7 +269,8 @@ func (a adviser) replace(m *machine, restore Step) (steps []Step) {
 	stopped := a.stoppedAmong(union(m.group.Replicas, m.group.From...))
 	if holdUpDrop(m.group, stopped) {
 		list := strings.ReplaceAll(commaList(stopped), ",", " ")
-		steps = append(steps, run("raft-client cluster remove "+list+" --force"))
+		steps = append(steps, run("raft-client cluster remove "+list+" --force").
+			saying("give up the replicas of all machines on %s", nodeNames(stopped)))
 	}
 	n, wanted := a.replicasFor(m), m.group.WantedReplicas()
 	isDefault := m.group.WantedLater && v.source != nil && len(v.source.Group.Members) < wanted
