@@ -26,7 +26,8 @@ func Report(w io.Writer, c *cli.Context, err error) {
 // report prints the error of a sorted command line.
 func report(w io.Writer, line []string, err error, isProse bool) {
 	name, path := nameOf(line[0]), line[1:]
-	if end := slices.IndexFunc(path, func(word string) bool { return word[0] == '-' }); end >= 0 {
+	isFlag := func(word string) bool { return strings.HasPrefix(word, "-") }
+	if end := slices.IndexFunc(path, isFlag); end >= 0 {
 		path = path[:end]
 	}
 	if isProse {

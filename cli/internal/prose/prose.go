@@ -27,6 +27,9 @@ type Context struct {
 // Of returns the lines that describe an error. They have no control character but tabs and ends.
 func Of(err error, c Context) string {
 	what, step := describe(err, c)
+	if errors.Is(err, core.ErrUnknownOutcome) { // whatever has failed afterwards
+		step = "The command may have been applied, so check that before you repeat it."
+	}
 	if c.Line > 0 {
 		what = fmt.Sprintf("line %d: %s", c.Line, what)
 	}
@@ -40,7 +43,8 @@ func Of(err error, c Context) string {
 // added to its error stays.
 func describe(err error, c Context) (what, step string) {
 	if r, ok := errors.AsType[*refusal](err); ok {
-		return r.reason + "\n  - " + strings.Join(r.steps, "\n  - "), ""
+		what = strings.Replace(err.Error(), r.Error(), r.reason, 1)
+		return what + "\n  - " + strings.Join(r.steps, "\n  - "), ""
 	}
 	if f, ok := errors.AsType[*core.Failure](err); ok {
 		return describeFailure(err, f, c), failureSteps[f.Code]
@@ -57,9 +61,6 @@ func describe(err error, c Context) (what, step string) {
 		summary := fmt.Sprintf("the node at %s is not the leader", refused.Endpoint)
 		what = strings.Replace(what, refused.Error(), summary, 1)
 		step = fmt.Sprintf("Node %d is.", refused.Leader)
-	}
-	if errors.Is(err, core.ErrUnknownOutcome) {
-		step = "The command may have been applied, so check that before you repeat it."
 	}
 	return packageName.ReplaceAllString(what, "$1"), step
 }

@@ -47,6 +47,8 @@ func TestErrorsBecomeSentences(t *testing.T) {
 		"the node at a:1 did not confirm the command; key k7. " + repeat: fmt.Errorf("%w; key k7",
 			&client.UnknownOutcome{Endpoint: "a:1", Err: unavailable(io.EOF)}),
 		"outcome unknown. " + repeat: core.ErrUnknownOutcome,
+		"a:1: outcome unknown: no token (unauthenticated). " + repeat: &client.UnknownOutcome{
+			Endpoint: "a:1", Err: &core.Failure{Code: core.CodeUnauthenticated, Message: "no token"}},
 
 		"the node at a:1 is not the leader. Node 2 is.": &client.NotLeader{Leader: 2, Endpoint: "a:1"},
 		"put: too large": fmt.Errorf("put: %w", core.ErrTooLarge),
@@ -55,6 +57,7 @@ func TestErrorsBecomeSentences(t *testing.T) {
 		"kv has no 'x' (unknown_query). " + askDescribe: &core.Failure{
 			Code: "unknown_query", Message: "kv has no 'x'"},
 		"no\n  - this\n  - or that": Refusal("refused", "no", "this", "or that"),
+		"shop: no\n  - this":        fmt.Errorf("shop: %w", Refusal("refused", "no", "this")),
 	} {
 		if got := Of(err, Context{Endpoints: []string{"db:8101"}}); got != "error: "+want+"\n" {
 			t.Errorf("got %q, want %q", got, want)
