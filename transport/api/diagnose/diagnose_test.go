@@ -338,9 +338,9 @@ func TestEachRemedyForOtherEntriesNamesItsLoss(t *testing.T) {
 func TestHeadlines(t *testing.T) {
 	for want, change := range map[string]func(w []Node){
 		"3 voters, 2 answer, tolerates 0 failures": func(w []Node) { silent(w, 3) },
-		"3 voters, 1 answer, no leader: nothing can be " +
+		"3 voters, only 1 answers, no leader: nothing can be " +
 			"committed here": func(w []Node) { silent(w, 1); silent(w, 2) },
-		"3 voters, 1 answer but 2 are needed: nothing can be committed": func(w []Node) {
+		"3 voters, only 1 answers but 2 are needed: nothing can be committed": func(w []Node) {
 			silent(w, 2)
 			silent(w, 3)
 		},

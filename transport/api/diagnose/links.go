@@ -114,6 +114,17 @@ func (r *Replica) sendErrorTo(to *Replica) sendError {
 
 func (e sendError) has(cause string) bool { return slices.Contains(e.causes, cause) }
 
+// reason returns the error for a reader: a common one in plain words, and any other as it is.
+func (e sendError) reason() string {
+	switch {
+	case e.has(trouble.ClosedPort):
+		return connectionRefused
+	case e.unresolved != "":
+		return unknownName
+	}
+	return e.text
+}
+
 // brokenLink is a direction in which messages do not arrive.
 type brokenLink struct {
 	from, to *Replica

@@ -393,11 +393,10 @@ func (v *View) byMachine() (list []Finding) {
 	}
 	for i := range list {
 		f := &list[i]
-		about := machineNames(f.Machines[:1])
+		f.Text = quote.Sprintf("%s: %s", machineNames(f.Machines), f.Text)
 		if len(f.Machines) > 1 {
-			about += ", and likewise " + machineNames(f.Machines[1:])
+			f.saw("these details are of machine %s", f.Machines[0])
 		}
-		f.Text = quote.Sprintf("%s: %s", about, f.Text)
 		if f.cause().takesPattern {
 			f.onMachine(patternFor(f.Machines))
 		} else {

@@ -148,7 +148,7 @@ var machineCases = map[string]struct {
 			h.replica(m, 1).Services = []core.ServiceStatus{{Name: "mail", FailingMS: 60_000}}
 			h.replica(m, 1).Backup = &core.BackupStatus{Destination: fmt.Sprint(m), Error: "denied"}
 		}
-	}, "backup_fails calls_fail", 1, []string{"machine m0, and likewise 6 machines"}},
+	}, "backup_fails calls_fail", 1, []string{"7 machines (m0, ", "details are of machine m0"}},
 	"changes in time": {func(h *hosting) {
 		h.changed(0, directory.Ready, time.Minute)
 		h.changed(1, directory.Creating, time.Minute)

@@ -152,7 +152,11 @@ func (v *View) describeVoters() string {
 	}
 	text := count(len(v.Voters), "voter")
 	if there, away := v.partition(v.Voters); len(away) > 0 {
-		text += fmt.Sprintf(", %d answer", len(there))
+		if len(there) == 1 {
+			text += ", only 1 answers"
+		} else {
+			text += fmt.Sprintf(", %d answer", len(there))
+		}
 		if v.Leader != nil && len(there) < v.Voters.Majority() {
 			text += fmt.Sprintf(" but %d are needed", v.Voters.Majority())
 		} else if v.Leader != nil && slices.ContainsFunc(away, isCutOff) {
@@ -199,7 +203,7 @@ func nobodyAnswers(v *View) []Finding {
 	}
 	f := finding(Error, causeNobodyAnswers, v.Replicas, "no node answers here")
 	for _, n := range v.Nodes {
-		f.saw("%s: %s", n.Endpoint, n.Error)
+		f.saw("%s: %s", n.Endpoint, n.reason())
 	}
 	f.advise(askAtAll())
 	f.advise(do(actStart, "start the nodes as before, on the same data directories"))
@@ -285,15 +289,15 @@ func (v *View) describeAbsence(r *Replica) string {
 			ago.Round(time.Second))
 	}
 	for _, o := range v.Replicas {
-		if peer := o.peer(r.ID); peer != nil && peer.Error != "" {
-			return text + ": " + peer.Error
+		if e := o.sendErrorTo(r); e.text != "" {
+			return text + ": " + e.reason()
 		}
 	}
 	switch {
 	case r.Node == nil:
 		return text + fmt.Sprintf("; its client address is unknown (--endpoints %d=HOST:PORT)", r.ID)
 	case r.Node.Err != nil:
-		return text + ": " + r.Node.Error
+		return text + ": " + r.Node.reason()
 	}
 	return text + "; it runs, but its leader does not hear it"
 }

@@ -70,7 +70,7 @@ func (r *ArchiveReach) Compare(last core.Index, at int64) {
 
 // String describes the comparison in one line.
 func (r ArchiveReach) String() string {
-	text := quote.Sprintf("%s: the last entry of node %d is from %s; ", r.Machine, r.Node,
+	text := quote.Sprintf("machine %s: the last entry of node %d is from %s; ", r.Machine, r.Node,
 		entryTime(r.Time))
 	if r.URL == "" {
 		return text + "no --backup URL is known, but any backup may reach further"
@@ -80,7 +80,7 @@ func (r ArchiveReach) String() string {
 	case r.Reach == ReachFurther:
 		return text + "reaches further, to " + end
 	case r.Reach == ReachNoFurther:
-		return text + "reaches no further, to " + end
+		return text + "has no later writes"
 	case r.Archived == 0:
 		return text + quote.Sprintf("may reach further: %s", cmp.Or(r.Error, "it was not read"))
 	case r.HasLost:

@@ -50,7 +50,7 @@ func TestRestoreComesFirstIfTheArchiveReachesFurther(t *testing.T) {
 	}{
 		"default":    {"default", "the last entry of node 3 is from 1970-01-01T00:00:01", restore},
 		"named":      {"m0", "the archive reaches further, to 1970-01-01T00:00:02", "machine m0 in"},
-		"no further": {"", "at file:///b, the archive reaches no further", ""},
+		"no further": {"", "at file:///b, the archive has no later writes", ""},
 		"unread":     {"?", "the archive may reach further", test},
 	} {
 		h := lostMajority()
@@ -116,7 +116,7 @@ func TestArchiveMayReachFurtherWhileABackupIsLost(t *testing.T) {
 			}
 		})
 		_, text := adviceOn(v, "no_quorum")
-		if strings.Contains(text, "no further") || !strings.Contains(text, "a backup is lost") {
+		if strings.Contains(text, "no later") || !strings.Contains(text, "a backup is lost") {
 			t.Errorf("%s: got %s", name, text)
 		}
 	}

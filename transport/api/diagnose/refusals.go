@@ -8,6 +8,8 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"syscall"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
@@ -50,6 +52,30 @@ func (n *Node) outcome() outcome {
 		return gotBusy
 	}
 	return gotNothing
+}
+
+// The words for the common reasons why an address does not answer.
+const (
+	connectionRefused = "connection refused"
+	unknownName       = "the name does not resolve"
+)
+
+// reason returns the error of a node for a reader: a common one in plain words.
+func (n *Node) reason() string {
+	invalid, _ := errors.AsType[x509.CertificateInvalidError](n.Err)
+	switch {
+	case invalid.Cert != nil && invalid.Reason == x509.Expired:
+		return fmt.Sprintf("the certificate is valid only from %s to %s",
+			invalid.Cert.NotBefore.UTC().Format(time.RFC3339),
+			invalid.Cert.NotAfter.UTC().Format(time.RFC3339))
+	case wraps[x509.UnknownAuthorityError](n.Err):
+		return "the certificate is from a CA that this client does not trust"
+	case errors.Is(n.Err, syscall.ECONNREFUSED):
+		return connectionRefused
+	case wraps[*net.DNSError](n.Err):
+		return unknownName
+	}
+	return strings.TrimPrefix(n.Error, n.Endpoint+": ")
 }
 
 func wraps[E error](err error) bool {
@@ -157,7 +183,7 @@ func refused(v *View) (list []Finding) {
 			if n.outcome() != kind {
 				continue
 			}
-			f.saw("%s: %s", n.Endpoint, strings.TrimPrefix(n.Error, n.Endpoint+": "))
+			f.saw("%s: %s", n.Endpoint, n.reason())
 			if n.ID == 0 {
 				who = append(who, n.Endpoint)
 			} else {

@@ -235,6 +235,12 @@ func (r Remedy) Lines() []string {
 func (r Remedy) lines() (list []string) {
 	lead := ""
 	switch {
+	case r.losesOnlyRecentWrites():
+		what := "recent writes"
+		if !slices.Equal(r.Loses.Machines, []string{core.DefaultMachine}) {
+			what += " to " + r.Loses.machines()
+		}
+		list, lead = []string{"if " + r.If.Text + " (" + what + " may be lost):"}, "  "
 	case r.KeepsData && r.If != nil:
 		list, lead = []string{"if " + r.If.Text + " (the data stays, but acknowledged writes may " +
 			"come out differently):"}, "  "
@@ -253,6 +259,12 @@ func (r Remedy) lines() (list []string) {
 		list = append(list, lead+s.line(before))
 	}
 	return list
+}
+
+// losesOnlyRecentWrites reports whether a remedy gives up no more than what only lost disks had.
+func (r Remedy) losesOnlyRecentWrites() bool {
+	isAfterLoss := r.If != nil && r.If.Name == ifDisksLost && len(r.If.Nodes) > 0
+	return isAfterLoss && r.Loses != nil && slices.Equal(r.Loses.Nodes, r.If.Nodes)
 }
 
 // line returns the text of a step after some introductory phrases.
@@ -274,11 +286,15 @@ func (s Step) line(before []string) string {
 	return text + strings.Join(quoted, " ")
 }
 
-func (l *Loss) text() string {
-	machines := "any machine"
-	if len(l.Machines) > 0 {
-		machines = quote.Terminal(machineNames(l.Machines))
+func (l *Loss) machines() string {
+	if len(l.Machines) == 0 {
+		return "any machine"
 	}
+	return quote.Terminal(machineNames(l.Machines))
+}
+
+func (l *Loss) text() string {
+	machines := l.machines()
 	switch len(l.Nodes) {
 	case 0:
 		return "all data of " + machines
@@ -318,8 +334,9 @@ func (f *Finding) rewrite(change func(command []string) []string) {
 
 // asksCluster reports whether a step has a command with the flags of a client.
 func (s Step) asksCluster() bool {
-	return len(s.Command) > 2 && s.Command[0] == "tidelock" && s.Command[1] == "recover" ||
-		len(s.Command) > 1 && s.Command[0] == "raft-client"
+	isRecover := len(s.Command) > 2 && s.Command[0] == "tidelock" && s.Command[1] == "recover"
+	isClient := len(s.Command) > 1 && s.Command[0] == "raft-client"
+	return isRecover || isClient
 }
 
 // onMachine makes the commands of a finding about the default machine act on another, and its

@@ -24,8 +24,7 @@ func TestTextIsMadeFromTheRemedy(t *testing.T) {
 then on the host of node 2: df -h
 then free some space on the disk of node 2
 if this persists: raft-client script push FILE --endpoints 'a b' --on-machine 'it'\''s'
-if the data of node 2 is lost for good (this gives up the writes to machine it's that only ` +
-		`node 2 has):
+if the data of node 2 is lost for good (recent writes to machine it's may be lost):
   raft-client cluster recover --on-machine 'it'\''s' --plan --endpoints=h:1`
 	if got := strings.Join(f.Next, "\n"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

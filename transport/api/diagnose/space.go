@@ -103,8 +103,8 @@ func stalled(v *View, r *Replica) *Finding {
 	if r.Group.Stalled == "" {
 		return nil
 	}
-	f := r.finding(Error, causeStalled, "the %s of node %d has no free capacity, so its replica "+
-		"takes no writes until there is some", r.Group.Stalled, r.ID)
+	f := r.finding(Error, causeStalled, "the %s of node %d is full, so its replica has stopped",
+		r.Group.Stalled, r.ID)
 	f.saw("it has applied the entries up to %d of %d", r.Group.AppliedIndex, v.Commit)
 	node := v.statusOf(r.ID)
 	v.adviseRelief(&f, r.ID)

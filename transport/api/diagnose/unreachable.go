@@ -88,7 +88,7 @@ func apiUnreachable(v *View, r *Replica) *Finding {
 		f.saw("it was not found at any address derived from %s, its peer address",
 			r.Member.Addr)
 	} else {
-		f.saw("%s: %s", r.Node.Endpoint, r.Node.Error)
+		f.saw("%s: %s", r.Node.Endpoint, r.Node.reason())
 	}
 	f.advise(run("raft-client cluster why --endpoints %d=HOST:PORT", r.ID).as(actAskThere).
 		saying("with the address of its --api-listen"))

@@ -85,7 +85,7 @@ func TestPlansOfStoppedNodesNameTheArchive(t *testing.T) {
 			o.says("2", line, "tidelock restore file://"+dir+"\n")
 		}
 		current := "cluster recover " + f.Host(3).Dir() + " --survivors 3 --plan"
-		o.says("3", current, dir+", the archive reaches no further")
+		o.says("3", current, dir+", the archive has no later writes")
 		f.Check(os.Rename(dir, dir+".away"))
 		o.says("3", current, "the archive may reach further")
 	})
