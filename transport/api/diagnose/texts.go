@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // Only this file reads the texts of errors. It does so for a status without causes: that of a node
@@ -54,4 +55,12 @@ func unsignedBy(c core.CertificateStatus) (file string, ok bool) {
 	file, hasPrefix := strings.CutPrefix(c.Error, "none of the authorities in ")
 	file, hasSuffix := strings.CutSuffix(file, " has signed it")
 	return cmp.Or(c.UnsignedBy, file), c.UnsignedBy != "" || hasPrefix && hasSuffix
+}
+
+// hasOtherCertificate reports whether TLS has failed at an address of discovery. Nodes up to 0.8 do
+// not mark such an error.
+func hasOtherCertificate(s core.DiscoveredNode) bool {
+	isOfOldNode := parseSendError(s.Error).has(trouble.TLS) ||
+		strings.HasPrefix(s.Error, "the port requires TLS with the shared certificate")
+	return strings.HasPrefix(s.Error, secure.SharedFailure) || isOfOldNode
 }

@@ -82,11 +82,6 @@ func (v *View) onlySeen() []Finding {
 	return []Finding{f}
 }
 
-// hasOtherCertificate reports whether TLS has failed at an address of discovery.
-func hasOtherCertificate(s core.DiscoveredNode) bool {
-	return strings.Contains(s.Error, "certificate")
-}
-
 func shareCertificate() Step {
 	return do(actReconfigure, "give all nodes the same shared certificate and CA, or take the "+
 		"addresses of another cluster out of --discover or DNS")

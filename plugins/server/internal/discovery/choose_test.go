@@ -46,7 +46,7 @@ func TestFounderIsTheLowestOfThreeEmptyNodesThatAllSeeEachOther(t *testing.T) {
 			"x:9000 does not answer (refused)"},
 		{3, func(s *survey) { s.nodes[1].Seen = append(s.nodes[1].Seen, failure) }, ErrNotReady,
 			"x:9000 does not answer the node at b:9000"},
-		{3, func(s *survey) { s.failures = []core.DiscoveredNode{{Error: "tls: bad certificate"}} },
+		{3, func(s *survey) { s.failures = []core.DiscoveredNode{{Error: "TLS failed: refused"}} },
 			ErrNotReady, "the same shared certificate"},
 		{3, func(s *survey) { s.nodes[1].Seen = s.nodes[1].Seen[1:] }, ErrNotReady,
 			"b:9000 does not find the node at a:9000"},

@@ -62,7 +62,10 @@ func (c *client) connect(ctx context.Context, _, address string) (net.Conn, erro
 	if err != nil || c.TLS == nil {
 		return conn, err
 	}
-	return secure.Handshake(ctx, conn, address, c.TLS.Client())
+	if conn, err = secure.Handshake(ctx, conn, address, c.TLS.Client()); err != nil {
+		return nil, handshakeError{err}
+	}
+	return conn, nil
 }
 
 func (c *client) close() {
@@ -133,6 +136,8 @@ func (c *client) post(ctx context.Context, address, path string, body, answer an
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return errNoAnswer
+	case isOfTLS(err):
+		return fmt.Errorf("%s%w", secure.SharedFailure, err)
 	case err != nil:
 		return err
 	case len(data) > maxBodyBytes:
@@ -141,7 +146,7 @@ func (c *client) post(ctx context.Context, address, path string, body, answer an
 	case response.StatusCode == http.StatusConflict:
 		return refusal(clip(string(data)))
 	case c.TLS == nil && bytes.Contains(data, []byte("HTTPS server")):
-		return errors.New("the port requires TLS with the shared certificate of the nodes")
+		return errors.New(secure.SharedFailure + "the port requires the shared certificate of the nodes")
 	case response.StatusCode != http.StatusOK || json.Unmarshal(data, answer) != nil:
 		return errNoDiscovery
 	}
@@ -152,3 +157,18 @@ func (c *client) post(ctx context.Context, address, path string, body, answer an
 func clip(text string) string {
 	return quote.Terminal(strings.TrimSpace(text[:min(len(text), maxTextBytes)]))
 }
+
+// isOfTLS reports whether either side of a connection has refused the other's TLS.
+func isOfTLS(err error) bool {
+	op, _ := errors.AsType[*net.OpError](err)
+	isAlert := op != nil && op.Op == "remote error"
+	_, isHandshake := errors.AsType[handshakeError](err)
+	isBroken := op != nil || errors.Is(err, io.EOF) || errors.Is(err, context.Canceled)
+	isRefusedHere := isHandshake && !isBroken
+	return isAlert || isRefusedHere
+}
+
+// handshakeError marks the error of a TLS handshake, because most have no type.
+type handshakeError struct{ error }
+
+func (e handshakeError) Unwrap() error { return e.error }

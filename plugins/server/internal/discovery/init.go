@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // patience is how long Init waits for nodes that are just starting, before it refuses.
@@ -207,7 +208,7 @@ func pathChanged(address string) error {
 
 // silence returns the error for an address that does not answer.
 func silence(asker string, failure core.DiscoveredNode) error {
-	if strings.Contains(failure.Error, "certificate") || strings.Contains(failure.Error, "TLS") {
+	if strings.Contains(failure.Error, secure.SharedFailure) {
 		return fmt.Errorf("%w: %s does not answer%s (%s). Give all nodes, and this command, the same "+
 			"shared certificate and CA", ErrNotReady, failure.Address, asker, failure.Error)
 	}
