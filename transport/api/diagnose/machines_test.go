@@ -122,7 +122,16 @@ var machineCases = map[string]struct {
 		h.kill(3)
 	}, "machine_no_quorum down", -1, []string{
 		"machine m2 cannot commit", "m2: no voter is", "start node 3 as before",
-		"restore BACKUP --plan   then: raft-client cluster remove 3 --force", "!cluster recover"}},
+		"restore BACKUP --plan   then give up the replicas of all machines on node 3: raft-client " +
+			"cluster remove 3 --force", "!cluster recover"}},
+	"a damaged replica beside a stopped one": {func(h *hosting) {
+		h.only(0, 1)
+		g := h.Directory.Groups[0]
+		g.Replicas, g.Removed = []core.NodeID{1, 3}, g.Removed[:1]
+		h.replica(0, 1).Error, h.replica(0, 1).Damaged = "a wrong sum", true
+		h.kill(3)
+	}, "machine_no_quorum down replica_fails", -2, []string{
+		"what is intact, and the data of node 3 is lost for good"}},
 	"no leader": {func(h *hosting) { h.replica(1, 1).Role = "candidate" },
 		"machine_no_leader", -1, []string{"no leader for machine m1", "node 1 is candidate in term 4"}},
 	"replicas that do not open": {func(h *hosting) {

@@ -79,14 +79,17 @@ func TestPortAdmitsOnlyTheSharedCertificateOfItsAuthority(t *testing.T) {
 		client.close()
 	}
 	plain := newClient(Network{Timeout: time.Minute})
-	if d, err := plain.describe(t.Context(), address, describeRequest{}); err == nil {
-		t.Errorf("without TLS: got %+v", d)
+	isMarked := func(err error) bool {
+		return strings.HasPrefix(fmt.Sprint(err), secure.SharedFailure)
+	}
+	if d, err := plain.describe(t.Context(), address, describeRequest{}); !isMarked(err) {
+		t.Errorf("without TLS: got %+v, %v", d, err)
 	}
 	stranger := newClient(Network{
 		Timeout: time.Minute, TLS: must(secure.LoadShared(must(other.Shared()), discard)),
 	})
 	_, err := stranger.describe(t.Context(), address, describeRequest{})
-	if !strings.Contains(fmt.Sprint(err), "x509") {
+	if !strings.Contains(fmt.Sprint(err), "x509") || !isMarked(err) {
 		t.Errorf("a node of another authority: got %v", err)
 	}
 }
