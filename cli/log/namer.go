@@ -226,8 +226,9 @@ func (n *namer) close() {
 	if path := o.source.Path(); path != "" {
 		command = "tidelock log explain " + quote.Path(path)
 	}
-	quote.Fprintf(o.Err, "note: the functions of timers and answers are missing from %s, as %v; try "+
-		"%s %d%s\n", countedEntries(n.unnamed), why, command, n.first, o.suffix)
+	quote.Fprintf(o.Err, "note: the function that a timer or a service's answer has called is not "+
+		"shown for %s, as %v; for one entry, try %s %d%s\n", countedEntries(n.unnamed), why, command,
+		n.first, o.suffix)
 }
 
 func countedEntries(n int) string {

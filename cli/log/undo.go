@@ -217,7 +217,8 @@ func (u *undoing) export(name string, before core.Index) string {
 			"it, this saves the earlier rows: %s --from URL%s", before, command,
 			connect.MachineSuffix(u.Options))
 	}
-	return "This saves the earlier rows: " + command + u.pastSuffix()
+	return fmt.Sprintf("To save the rows as they were before entry %d: %s%s", before, command,
+		u.pastSuffix())
 }
 
 // omitted returns a sentence about rows that the undo leaves out.

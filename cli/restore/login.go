@@ -87,8 +87,8 @@ func (r online) checkLogin(ctx context.Context) error {
 			return err == nil, nil
 		})
 		if err != nil && ctx.Err() == nil {
-			return exit.Mark(fmt.Errorf("connect to the node on this host, which needs its [api.tls] here "+
-				"too: %w", err), client.ErrUnavailable)
+			return exit.Mark(fmt.Errorf("cannot connect to the node on this host (with TLS, this "+
+				"command needs the same [api.tls] as the node): %w", err), client.ErrUnavailable)
 		}
 		return cmp.Or(failure, ctx.Err())
 	})
@@ -132,7 +132,7 @@ func (r online) dialNode(ctx context.Context, address string, files secure.API) 
 		MinVersion: tls.VersionTLS12, ServerName: "localhost", InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			if !bytes.Equal(s.PeerCertificates[0].Raw, own.Certificate[0]) {
-				return errors.New("the certificate of the node is not " + files.Cert)
+				return errors.New("the node presents another certificate than " + files.Cert)
 			}
 			return nil
 		},

@@ -128,7 +128,8 @@ func worse(first, second error) error {
 }
 
 // errUnloadable marks the error of a plugin for a state whose checksums are correct.
-var errUnloadable = errors.New("this binary cannot load the state")
+var errUnloadable = errors.New("the state has correct checksums, but this binary cannot load it " +
+	"(try the binary that wrote it)")
 
 func unloadable(err error) error {
 	if errors.Is(err, core.ErrCorrupt) || errors.Is(err, machineplugin.ErrNoPlugin) {

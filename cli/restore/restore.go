@@ -267,5 +267,6 @@ func (o Options) warn(r datadir.Restored) {
 
 // errResetsMoment returns the refusal of --reset-time for a replay.
 func errResetsMoment() error {
-	return exit.Usagef("--reset-time needs a backup; restore a moment before the log went ahead")
+	return exit.Usagef("--reset-time cannot be combined with --at or --before; leave these out, or " +
+		"leave out --reset-time and choose a moment before the cluster's clock jumped ahead")
 }

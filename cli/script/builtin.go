@@ -116,9 +116,10 @@ func (s session) withRemedy(ctx context.Context, src scripting.Source, why error
 	f, ok := errors.AsType[*core.Failure](why)
 	// The message is replicated, and so never changes.
 	if ok && f.Code == scripting.Refused && strings.Contains(f.Message, "the one that runs is") {
-		return &core.Failure{Code: f.Code, Message: f.Message + ". Only a machine that has never " +
-			"stored a row takes another script, once raft-client cluster upgrade has run; to run this " +
-			"one beside it, use raft-client machine create"}
+		return &core.Failure{Code: f.Code, Message: f.Message + ". To run the new script beside the " +
+			"running one, use raft-client machine create. A script of another name can replace the " +
+			"running one only if the machine has never stored a row, and raft-client cluster upgrade " +
+			"has run"}
 	}
 	if !ok || f.Code != scripting.Version {
 		return why

@@ -67,13 +67,13 @@ func (b *rollingBack) warnOfStop(
 	if len(kept) == 0 {
 		return
 	}
-	advice := "if that work was a mistake, restore an earlier backup"
+	advice := "if those changes were a mistake, restore an earlier backup"
 	if j.canGoBack() {
-		advice += ", or, if it has damaged no rows, also run: " +
-			j.rollbackCommand(j.base.version, m.Name)
+		advice += ", or, if they have damaged no rows, go back to a version of the template; for " +
+			"that, also run: " + j.rollbackCommand(j.base.version, m.Name)
 	}
-	j.warn("the machine keeps the work of %s, which %s has not run; %s", strings.Join(kept, ", "),
-		j.template[0].machine, advice)
+	j.warn("the machine keeps the data changes made by %s, which the template %s has not run; %s",
+		strings.Join(kept, ", "), j.template[0].machine, advice)
 }
 
 // warnOfPassed warns of the work of other machines that the template has passed over, because the
@@ -85,7 +85,8 @@ func (j *jump) warnOfPassed(ctx context.Context) {
 		}
 		if names := j.unadopted(ctx, k); len(names) > 0 {
 			j.warn("the machine skips %s of version %d, which %s has run and others have not; that is "+
-				"right if the version was rolled back", names[0], k.version, k.machine)
+				"right if the version was rolled back; if not, the new script must do that work too",
+				names[0], k.version, k.machine)
 		}
 	}
 }
@@ -251,7 +252,7 @@ func (j *jump) warnOfStep(ctx context.Context, later []scripting.Rewrite) bool {
 		lacks = appendWork(lacks, names, s.version)
 	}
 	if kept := j.keptWork(ctx); len(kept) > 0 {
-		faults = append(faults, "keeps the work of "+strings.Join(kept, ", "))
+		faults = append(faults, "keeps the data changes made by "+strings.Join(kept, ", "))
 	}
 	if len(lacks) > 0 {
 		faults = append(faults, "has skipped "+strings.Join(lacks, ", "))

@@ -53,7 +53,7 @@ func replayTill(t *testing.T, dir, old, text, flags string) (exit.Code, string) 
 func TestReplayReportsTheCallsThatDiffer(t *testing.T) {
 	dir := till(t).Dir(logtest.Layout{Snapshot: 20})
 	code, out := replayTill(t, dir, "> 100", ">= 100", "--replay 1h")
-	want := regexp.MustCompile(`^warning: the replay .* is not compared with a digest .*
+	want := regexp.MustCompile(`^warning: the replay .* is unchecked from .*
 30 calls ran again; 3 differ. Nothing was pushed.
   3  sell  sales.large
      sales\[10\].large: false -> true

@@ -299,8 +299,8 @@ func (r *rollout) changeAll(ctx context.Context) (err error) {
 	machines := inState(r.fleet.Machines, fleet.Pending)
 	for round := 0; len(machines) > 0; round++ {
 		if round == maxRounds {
-			return &core.Failure{Code: scripting.Outdated, Message: "machines are still being created " +
-				"with another script; change their template first"}
+			return &core.Failure{Code: scripting.Outdated, Message: "new machines keep being " +
+				"created with another script; change their template first, and then repeat this command"}
 		}
 		r.planned = totalWrites{}
 		step := fleet.Step{What: "planning", Parallel: r.parallel}
@@ -399,7 +399,8 @@ func (r *rollout) planAgain(
 			return report, err
 		}
 	}
-	return nil, exit.Mark(fmt.Errorf("the plan has no answer: %s", err.Error()), client.ErrUnavailable)
+	return nil, exit.Mark(fmt.Errorf("the script was not changed, because its check got no answer "+
+		"(%s); try again", err.Error()), client.ErrUnavailable)
 }
 
 // applyOne is install for a machine of the fleet.

@@ -17,6 +17,10 @@ import (
 
 const awaitAdvice = "wait until script show lists no conversion"
 
+// gapAdvice ends a warning that the versions which a machine leaves out are not all known.
+const gapAdvice = "; this does not stop the push, so check that the new script also does the " +
+	"work of any versions in between"
+
 // jump is the push of a new version to one machine, seen against the histories of its template and
 // of the machines that match the pattern. A rollback takes a version out of a history, so one that
 // all machines have rolled back is in none. A restore may bring it back; see forks.go.
@@ -81,11 +85,11 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case !isKnown && like != "":
-		j.warn("this client cannot compare the scripts, so it cannot tell whether the machine skips a " +
-			"conversion or migration")
+		j.warn("this client cannot read the running script or cannot load the new one, so it cannot " +
+			"tell whether the machine skips a conversion or migration" + gapAdvice)
 	case err != nil && hasGap && isKnown:
 		j.warn("the history of the template could not be read (%s), so the machine may skip a "+
-			"conversion or migration", exit.BodyOf(err).Message)
+			"conversion or migration"+gapAdvice, exit.BodyOf(err).Message)
 	}
 	if !isKnown {
 		return nil
@@ -104,8 +108,8 @@ func (j *jump) checkVersions(ctx context.Context, m *fleet.Machine, isKnown bool
 	isBehind := len(j.template) == 0 || j.template[0].version < j.version-1
 	if hasGap && isBehind && j.rollout.fleet == nil { // a push reaches the template last
 		if j.matched, err = j.archive.ofTenants(ctx, cmp.Or(like, m.Name), j.from()); err != nil {
-			j.warn("the other tenants could not be read (%s), so the machine may skip a conversion or "+
-				"migration", exit.BodyOf(err).Message)
+			j.warn("the versions that other tenants have run could not be read (%s), so the machine may "+
+				"skip a conversion or migration"+gapAdvice, exit.BodyOf(err).Message)
 		}
 	}
 	standsAlone := like == "" && !j.rollout.isTemplate(j.machine)
@@ -183,7 +187,8 @@ func (j *jump) warnOfShortHistory() {
 		isLinked := func(h history) bool { return h[:len(h)-1].has(k.hash) }
 		if min(k.version, j.version) > below+1 && !slices.ContainsFunc(j.others, isLinked) {
 			j.warn("the history of %s begins with version %d, so the machine may skip a conversion or "+
-				"migration of a version between %d and that", k.machine, k.version, below)
+				"migration of a version between %d and %d"+gapAdvice, k.machine, k.version, below,
+				k.version)
 			return
 		}
 		below = max(below, k.version)
@@ -261,7 +266,7 @@ func (j *jump) judge(ctx context.Context, all []missed) error {
 	}
 	kept, way := j.keptWork(ctx), j.way(all)
 	if len(kept) > 0 {
-		faults = append(faults, "keep the work of "+strings.Join(kept, ", "))
+		faults = append(faults, "keep the data changes made by "+strings.Join(kept, ", "))
 	}
 	if len(lacks) > 0 {
 		faults = append(faults, "skip "+strings.Join(lacks, ", "))
@@ -289,7 +294,8 @@ func (j *jump) judge(ctx context.Context, all []missed) error {
 		return &refusal{&core.Failure{Code: scripting.Refused, Message: message}}
 	}
 	if len(kept) > 0 {
-		j.warn("the machine keeps the work of %s, which %s has not run", strings.Join(kept, ", "),
+		j.warn("the machine keeps the data changes made by %s, which the template %s has not run; if "+
+			"those changes were a mistake, restore an earlier backup", strings.Join(kept, ", "),
 			j.template[0].machine)
 	}
 	if len(lacks) > 0 {

@@ -78,7 +78,7 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 			"", "version 20 must also handle data on which convert.rows of version 2 has not run"},
 		"short history": {v1, plain, long, "", "the history of model begins with version 3"},
 		"rolled back elsewhere": {app(2, atLeast2), plain, []string{v1, app(3, "")},
-			"would keep the work of convert.rows of version 2;", ""},
+			"would keep the data changes made by convert.rows of version 2;", ""},
 		"template has jumped": {app(2, atLeast2), plain, []string{v1, app(3, atLeast2)}, "", ""},
 		"template has jumped by from": {app(2, `migrate = function() rows:set("b", 1) end`), plain,
 			[]string{v1, app(3, migration)}, "would skip migrate of version 3;", ""},
@@ -91,7 +91,8 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 		"number used again, and tested by from": {app(2, ""), app(3, migration),
 			[]string{v1, app(2, migration)}, "would skip migrate of version 2;", ""},
 		"number used again for another migrate": {app(2, strings.Replace(migration, `"a"`, `"b"`, 1)),
-			plain, []string{v1, app(2, migration)}, "would keep the work of migrate of version 2,", ""},
+			plain, []string{v1, app(2, migration)},
+			"would keep the data changes made by migrate of version 2,", ""},
 		"hot fix": {app(2, ""), plain, []string{v1, app(3, "")}, "", ""},
 		"canary":  {app(2, atLeast2), app(3, ""), []string{v1}, "", ""},
 	} {
@@ -183,9 +184,10 @@ func TestPushComparesTheHistoriesBelowACommonVersion(t *testing.T) {
 		want          string
 	}{
 		"number used again": {[]string{v1, bad, v3}, []string{v1, v2, v3},
-			"keeps the work of migrate of version 2, and has skipped convert.rows of version 2;"},
+			"keeps the data changes made by migrate of version 2, and has skipped " +
+				"convert.rows of version 2;"},
 		"rolled back": {[]string{v1, bad, v3}, []string{v1, v3},
-			"keeps the work of migrate of version 2;"},
+			"keeps the data changes made by migrate of version 2;"},
 		"skipped": {[]string{v1, v3}, []string{v1, v2, v3}, "has skipped convert.rows of version 2;"},
 		"same":    {[]string{v1, v2, v3}, []string{v1, v2, v3}, ""},
 		"hot fix": {[]string{v1, app(2, ""), v3}, []string{v1, v3}, ""},

@@ -69,8 +69,9 @@ func (j *jump) keptOfBackup(ctx context.Context, like string) (tenant jump, kept
 		var err error
 		one.template, err = j.archive.historyOf(ctx, name)
 		if err != nil && name == like { // any other template may be unrelated
-			j.warn("the history of the template could not be read (%s), so the machine may keep the "+
-				"work of a version that was rolled back", exit.BodyOf(err).Message)
+			j.warn("the history of the template could not be read (%s), so the machine may keep data "+
+				"changes made by a version that was rolled back; if it does, restore an earlier backup",
+				exit.BodyOf(err).Message)
 		}
 		if len(one.template) == 0 || one.template[0].name != j.own[0].name {
 			continue
@@ -93,8 +94,9 @@ func (j *jump) keptOfBackup(ctx context.Context, like string) (tenant jump, kept
 // because such a machine may have versions of its own.
 func (j *jump) warnOfCopy(ctx context.Context) {
 	if tenant, kept := j.keptOfBackup(ctx, ""); len(kept) > 0 {
-		j.warn("the backup of the machine has the work of %s, which %s has not run; if that work was "+
-			"a mistake, restore an earlier backup", strings.Join(kept, ", "), tenant.template[0].machine)
+		j.warn("the machine was restored from a backup with the data changes made by %s, which the "+
+			"template %s has not run; if those changes were a mistake, restore an earlier backup",
+			strings.Join(kept, ", "), tenant.template[0].machine)
 	}
 }
 

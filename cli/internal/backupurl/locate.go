@@ -18,7 +18,7 @@ import (
 
 // ErrNoBackup is the error of Locate for a machine, or the wanted history, without a backup.
 // Located.Bucket is valid with it.
-var ErrNoBackup = errors.New("has no verified backup")
+var ErrNoBackup = errors.New("has no usable backup")
 
 // Want describes the state for which Locate finds a backup. The zero value is the newest state of
 // the machine whose backups are at the URL.
@@ -135,7 +135,8 @@ func readTips(
 		return nil, fmt.Errorf("%s %w of history %v, only of other clusters or machines, or from "+
 			"before or after a restore", bucket, ErrNoBackup, history)
 	case len(list) == 0:
-		return nil, fmt.Errorf("%s %w", bucket, ErrNoBackup)
+		return nil, fmt.Errorf("%s %w; check the URL, and that a backup has finished", bucket,
+			ErrNoBackup)
 	}
 	return list, nil
 }

@@ -84,7 +84,8 @@ func compareWith(ctx context.Context, bucket archive.Bucket, r *diagnose.Archive
 		return err
 	}
 	if end.Backup.Name == "" {
-		return fmt.Errorf("on this host, %s %w of history %v", bucket, ErrNoBackup, r.History)
+		return fmt.Errorf("on this host, %s %w of history %v; if a volume is missing here, mount it "+
+			"and look again before you recover", bucket, ErrNoBackup, r.History)
 	}
 	meta, err := ReadMeta(ctx, bucket, end.Backup.Name)
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 // catchUpPause is the time between two attempts to find a node that is up to date.
 const catchUpPause = 100 * time.Millisecond
 
-var errOtherEntries = errors.New("it holds committed entries that the leader lacks")
+var errOtherEntries = errors.New("its log and the leader's have diverged, so each may have " +
+	"writes that the other lacks (see raft-client cluster why)")
 
 // Backup writes to w a copy of a node that has applied every write acknowledged before the call:
 // Options.Target, or else the leader if possible. The copy has to include the entry at atLeast,

@@ -114,7 +114,8 @@ func (l *Log) page(r core.LogRequest) (core.LogPage, error) {
 	}
 	page, err := core.DecodeLogPage(value, r.From)
 	if err != nil {
-		err = fmt.Errorf("decode reply of %s: %w", endpoint, err)
+		err = fmt.Errorf("the node at %s sent a reply that this client cannot read (%w); try another "+
+			"node, or a client of the node's release", endpoint, err)
 	}
 	return page, err
 }

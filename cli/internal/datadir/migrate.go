@@ -201,7 +201,8 @@ func (m *migration) write(ctx context.Context, dir string, src core.Store) (migr
 	}
 	r, err := migrate.Compare(ctx, dst, metered(m.meter, "comparing", src))
 	if err = closeAll(err, dst); err != nil {
-		return r, fmt.Errorf("read %v back: %w", m.to, err)
+		return r, fmt.Errorf("the copy to %v could not be verified, so the data stays in %v: %w", m.to,
+			m.from, err)
 	}
 	return r, nil
 }

@@ -121,7 +121,7 @@ func (r *Replay) Verify(play func(*core.Entry) error) error {
 	at, p := r.At.Index, &r.proof
 	// Entries that change nothing, such as the first of a new leader, need no later digest.
 	isKnown := p.matched.Sum != 0 && r.digestOf(p.matched.Kind) == p.matched.Sum
-	why := errors.New("the source has no digest")
+	why := errors.New("the source has no digest (a checksum of the state) to compare it with")
 	var stopped error // by play
 	step := func(e *core.Entry) error {
 		if play == nil {
@@ -153,8 +153,8 @@ func (r *Replay) Verify(play func(*core.Entry) error) error {
 	if p.differs != nil {
 		r.warn("%v", p.differs)
 	} else if unproven := max(p.last, r.span.Meta.Snapshot.Index); unproven < at && !isKnown {
-		r.warn("the replay of machine %s is not compared with a digest from entry %d on: %v",
-			cmp.Or(r.span.Meta.Name, core.DefaultMachine), unproven+1,
+		r.warn("the replay of machine %s has reached entry %d, but is unchecked from entry %d on: %v",
+			cmp.Or(r.span.Meta.Name, core.DefaultMachine), at, unproven+1,
 			cmp.Or(why, errors.New("the machine has no digest")))
 	}
 	return nil
@@ -168,8 +168,8 @@ func (r *Replay) playToDigest(spans []Span, play func(*core.Entry) error) error 
 			ahead, maxReadAhead)
 	}
 	if reach := Reach(spans, r.At.Index); reach < last {
-		return fmt.Errorf("the log lacks entry %d, and the next digest is that of entry %d", reach+1,
-			last)
+		return fmt.Errorf("the next digest (a checksum of the state) is at entry %d, and the log "+
+			"lacks entry %d on the way there", last, reach+1)
 	}
 	r.options.Meter.Step("verifying the replay", int64(last-r.At.Index), progress.Entries)
 	return r.playEach(spans, last, play)
@@ -179,7 +179,8 @@ func (r *Replay) playToDigest(spans []Span, play func(*core.Entry) error) error 
 // a base that is no backup, but was rebuilt.
 func Confirm(ctx context.Context, s Span, o Options) error {
 	if len(s.Digests) == 0 {
-		return errors.New("the rebuilt state cannot be verified, as the log has no digest")
+		return errors.New("the log has no digest (a checksum of the state), and an unchecked state " +
+			"is not used")
 	}
 	want := s.Digests[len(s.Digests)-1]
 	o.Warnings, o.MaySwap = nil, true

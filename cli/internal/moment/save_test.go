@@ -77,7 +77,7 @@ func TestReplayIsComparedWithTheDigestsAroundItsMoment(t *testing.T) {
 		{digests: []Digest{other(3), same(5), same(20)}, proof: 20},
 		{digests: []Digest{other(5), same(20)}, want: "after entry 5, but the", differs: true},
 		{digests: []Digest{same(5), other(20)}, want: "after entry 20, but the", differs: true},
-		{want: "not compared with a digest from entry 1 on: the source has no digest"},
+		{want: "is unchecked from entry 1 on: the source has no digest"},
 		{digests: []Digest{same(5)}}, // the later entries change nothing
 		{digests: []Digest{other(28)}, want: "from entry 1 on: read entries from 25"},
 		{digests: []Digest{other(35)}, want: "the log lacks entry 31"},
@@ -137,7 +137,7 @@ func TestReadIsVerifiedOnlyWithANearDigest(t *testing.T) {
 		err = r.Verify(nil)
 		isFar := ahead > maxReadAhead
 		if errors.Is(err, ErrDiffers) == isFar || (r.At.Index == 10) != isFar ||
-			strings.Contains(said.String(), "not compared with a digest") != isFar {
+			strings.Contains(said.String(), "is unchecked from") != isFar {
 			t.Errorf("%d ahead: got %v at entry %d, %q", ahead, err, r.At.Index, &said)
 		}
 		_ = r.Close() // nothing of it lasts

@@ -98,7 +98,8 @@ func (c contact) send(ctx context.Context, op Operation, id core.NodeID) (s Stat
 	answer := json.NewDecoder(io.LimitReader(response.Body, maxMessageBytes))
 	if response.StatusCode == http.StatusOK {
 		if err = answer.Decode(&s); err == nil && len(s.Nodes) != len(s.Plan.Nodes) {
-			err = errors.New("the gateway answers with an incomplete status")
+			err = fmt.Errorf("the gateway has %d nodes, but reports on %d; check that it runs the same "+
+				"release as this command", len(s.Plan.Nodes), len(s.Nodes))
 		}
 		return s, err
 	}

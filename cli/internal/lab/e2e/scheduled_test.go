@@ -81,7 +81,7 @@ func TestScheduledBackupsInS3(t *testing.T) {
 	})
 	awaitBackup(t, c)
 
-	restoreURL(t, "s3://backups/other"+query, exit.Failed, "has no verified backup")
+	restoreURL(t, "s3://backups/other"+query, exit.Failed, "has no usable backup")
 	restoreURL(t, "s3://backups/shop/none.snap"+query, exit.Failed, "read s3://backups/shop/none.snap")
 	restored := restoreURL(t, url, exit.OK, "the newest backup is s3://backups/shop/2")
 	restored.Node(1).Restart(t)

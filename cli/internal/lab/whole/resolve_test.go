@@ -132,7 +132,7 @@ func TestNameSelectsTheMachineOfABackup(t *testing.T) {
 		lacking := filepath.Join(t.TempDir(), "lacking")
 		l.Check(os.CopyFS(lacking, os.DirFS(l.dir)))
 		l.o.says("1", "machine drop new --confirm new", "OK")
-		l.o.says("1", "machine restore new file://"+lacking, "machines/new has no verified backup")
+		l.o.says("1", "machine restore new file://"+lacking, "machines/new has no usable backup")
 		l.o.says("1", "machine restore other "+l.url, "no machine other, so other gets the data of")
 		l.o.says("1", "machine restore third DIR/all.tar --of shop", "OK")
 		l.o.says("1", "query get k --on-machine third", "shop-one")
@@ -346,7 +346,7 @@ func TestMachineWithoutABackupIsRestoredFromItsLog(t *testing.T) {
 				if !hasLog {
 					l.Pass(22 * time.Second)
 					l.loseBackups("*")
-					want := []string{"needs --partial", "has no verified backup"}[restores]
+					want := []string{"needs --partial", "has no usable backup"}[restores]
 					wantPlan(t, l.dir, 0, exit.Corrupt, want)
 					return
 				}

@@ -185,7 +185,7 @@ func TestDirectoryIsComparedWithTheDigestOfItsNode(t *testing.T) {
 		for i, c := range []struct {
 			digests []nodedir.Digest
 			want    string // empty: no word of a digest that is missing or differs
-		}{{honest, ""}, {nil, "is not compared with a digest"}, {forged, differs}} {
+		}{{honest, ""}, {nil, "is unchecked from"}, {forged, differs}} {
 			f.Check(nodedir.WriteDigests(vfs.OS(), dir, c.digests))
 			file, data := fmt.Sprint(f.Dir, "/saved", i), fmt.Sprint(f.Dir, "/restored", i)
 			var restored strings.Builder
@@ -194,7 +194,7 @@ func TestDirectoryIsComparedWithTheDigestOfItsNode(t *testing.T) {
 				"--cluster", "second", "--id", "1", "--data", data})
 			saved := o.run("", "log replay "+dir+" --on-machine shop --to-end --save "+file)
 			for _, got := range []string{restored.String(), saved} {
-				if !strings.Contains(got, c.want) || c.want == "" && strings.Contains(got, "not compared") {
+				if !strings.Contains(got, c.want) || c.want == "" && strings.Contains(got, "is unchecked") {
 					t.Errorf("got %s\nwant %q", got, c.want)
 				}
 			}
@@ -251,7 +251,7 @@ func replayBesideWrites(o operator, r *rand.Rand, url string) {
 		o.Pass(time.Duration(r.IntN(500)) * time.Millisecond)
 		got := o.run("123", c.line+" --timeout 30s")
 		if !strings.Contains(got, c.want) || strings.Contains(got, differs) ||
-			strings.Contains(got, "not compared with") {
+			strings.Contains(got, "is unchecked from") {
 			o.t.Errorf("%s: got %s\nwant %s", c.line, got, c.want)
 		}
 	}

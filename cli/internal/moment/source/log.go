@@ -61,7 +61,8 @@ func (l *Log) Entry(ctx context.Context, index core.Index) (core.Entry, error) {
 		}
 		return *e, nil
 	}
-	return core.Entry{}, fmt.Errorf("the log lacks entry %d", index)
+	return core.Entry{}, fmt.Errorf("the log lacks entry %d; log show lists the entries that it has",
+		index)
 }
 
 // Advise returns a clause for a message that the log of a running cluster does not reach back far

@@ -157,7 +157,8 @@ func (r Request) openUnsaved(
 	s, err := r.unsavedSpan(ctx, m, c.Spans[0], o)
 	if err != nil {
 		return nil, c, fmt.Errorf("%s has the log of history %v, but no backup of it, and the state "+
-			"that it began with cannot be rebuilt: %w", a.Bucket, m.History, err)
+			"that it began with cannot be rebuilt: %w; back up the machine if it still runs, or else "+
+			"restore an earlier backup of it, if there is one", a.Bucket, m.History, err)
 	}
 	return []moment.Span{s}, c, nil
 }
