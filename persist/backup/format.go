@@ -84,7 +84,8 @@ func (m Meta) head() ([]byte, error) {
 			len(m.Machine), len(m.Version), len(m.Plugin), core.ErrTooLarge, MaxNameBytes)
 	}
 	if m.Name != "" && (m.History.ID == 0 || !isName(m.Name)) {
-		return nil, fmt.Errorf("backup: machine %.80q needs a valid name and a history", m.Name)
+		return nil, fmt.Errorf("backup: cannot save machine %.80q: the source does not record the id "+
+			"of the machine's history, or the name is invalid", m.Name)
 	}
 	if err := m.Snapshot.Membership.Check(); err != nil {
 		return nil, fmt.Errorf("backup: %w", err)

@@ -82,7 +82,8 @@ func (l *Log) readBlock(p *piece, lo core.Index) ([]core.Entry, error) {
 	}
 	defer f.Close() // it is only read
 	damaged := func(at int64, err error) error {
-		return &core.CorruptError{Path: path, Offset: at, Err: err}
+		return &core.CorruptError{Path: path, Offset: at, Err: fmt.Errorf("%w; this file has only "+
+			"past entries, not the current state, so read them from another node or the archive", err)}
 	}
 	table, err := readAt(f, p.table, p.blocks*rowBytes+sumBytes)
 	if err == nil {
@@ -115,7 +116,7 @@ func (l *Log) readBlock(p *piece, lo core.Index) ([]core.Entry, error) {
 
 func readAt(f vfs.File, offset, length int64) ([]byte, error) {
 	if length < 0 || length > maxBlockBytes {
-		return nil, fmt.Errorf("a block of %d bytes, limit %d", length, maxBlockBytes)
+		return nil, fmt.Errorf("a block has the invalid length %d, limit %d", length, maxBlockBytes)
 	}
 	buf := make([]byte, length)
 	if n, err := f.ReadAt(buf, offset); n < len(buf) {

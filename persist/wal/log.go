@@ -115,7 +115,8 @@ func (l *Log) open() error {
 		l.index, l.end, l.proved, l.dropped = r.index, r.end, r.proved, r.dropped
 		l.pool.putNext(r.next)
 		for _, damage := range r.found {
-			l.config.Logger.Error("the log is damaged; it is read past the damage", "cause", damage)
+			l.config.Logger.Error("the log is damaged; the intact records are still read, and a "+
+				"running node tries to repair the rest by itself; check the disk", "cause", damage)
 		}
 		err = l.begin(r.needsSummary())
 	}

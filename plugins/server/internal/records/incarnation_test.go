@@ -57,7 +57,7 @@ func TestIncarnationIsNotGuessed(t *testing.T) {
 		`{"format":1}`:                   "corrupt: a field is missing",
 		`{"format":1,"last":-1}`:         "cannot unmarshal",
 		`{"format":2,"last":7}`:          "format 2, want 1: written by another version",
-		`{"format":1,"last":4294967295}`: "no incarnation number is left after 4294967295",
+		`{"format":1,"last":4294967295}`: "starts is at the limit, 4294967295",
 		strings.Repeat(" ", 5000):        "4096",
 	} {
 		fsys := fsForTest(t)
