@@ -219,7 +219,7 @@ func (in *intent) setsOwnPassword(from *core.Credentials) bool {
 
 var (
 	errKey  = errors.New("a request must have a key if and only if it is a RequestKeyed")
-	errKind = errors.New("a client cannot send requests of kind")
+	errKind = errors.New("this node accepts no client request of kind")
 )
 
 // intentOf decodes a request. With an error, the action is that of learning about the error.
@@ -244,7 +244,7 @@ func (g *Guard) intentOf(r *core.Request) (in intent, err error) {
 	name := operations[r.Kind].name
 	if name == "" {
 		return intent{action: access.Operation(access.Describe)},
-			fmt.Errorf("%w %d", errKind, r.Kind)
+			fmt.Errorf("%w %d; the client may be of a newer release than the node", errKind, r.Kind)
 	}
 	if purgedBy(r) != 0 {
 		name = "purge"

@@ -81,7 +81,8 @@ func isSizeLimit(p *access.Policy, data []byte) bool {
 func NeedsUpgrade(feature string) *core.Failure { return machinesNeedUpgrade(feature + " is") }
 
 func misdirected() *core.Failure {
-	return &core.Failure{Code: access.CodeInvalid, Message: "the entry is not for this group"}
+	return &core.Failure{Code: access.CodeInvalid, Message: "internal error: a node has sent this " +
+		"machine an entry that is meant for another"}
 }
 
 // AdmitBesideEarlier is Admit for a group that can have nodes of earlier versions. A group with

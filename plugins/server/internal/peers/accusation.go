@@ -144,9 +144,9 @@ func (v *verifier) dispute(peer core.NodeID, outcome string) error {
 	err := fmt.Errorf("%w: node %d knows a state of this node that %s has never had; %s",
 		core.ErrSetBack, peer, v.Dir, outcome)
 	if v.Standing.mayLog() {
-		v.Log.Error("a node is refused: it runs on a copy of a data directory, or the others run on "+
-			"older copies and lack its writes. Stop it, and keep its directory", "peer", uint64(peer),
-			"err", err)
+		v.Log.Error("a peer is refused: it runs on a copy of a data directory, or the other nodes run "+
+			"on older copies. Stop that peer, not this node, and keep its directory: it may have writes "+
+			"that the others lack", "peer", uint64(peer), "err", err)
 	}
 	return err
 }

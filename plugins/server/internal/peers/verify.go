@@ -64,8 +64,9 @@ func (v *verifier) VerifyPeer(
 		if isOriginal := own.After == 0; isOriginal && ask != nil && v.Claimed != nil {
 			v.Claimed(peer)
 		}
-		return fmt.Errorf("%w: %s, node %d has %s", core.ErrOtherHistory, historyText(own), peer,
-			historyText(is))
+		return fmt.Errorf("%w: this node has %s, node %d has %s; one of them is of another cluster, "+
+			"or has missed a restore or recovery; run tidelock cluster why", core.ErrOtherHistory,
+			historyText(own), peer, historyText(is))
 	}
 	if runsOther(is, own) {
 		return v.otherMachine(peer, is, ask)
@@ -225,7 +226,8 @@ func (v *verifier) otherMachine(peer core.NodeID, is core.PeerIdentity, ask askF
 		v.isToJoin(peer, is, ask) {
 		v.End(&JoinError{"Machine", text})
 	}
-	return fmt.Errorf("%w: %s", core.ErrOtherMachine, text)
+	return fmt.Errorf("%w: %s; start all nodes with the same binary and the same --machine",
+		core.ErrOtherMachine, text)
 }
 
 // historyText describes the history of a node.

@@ -46,7 +46,8 @@ func (s *Scrubber) found(at place, err error, list []core.Damage) {
 	if s.isKnown(at) {
 		return
 	}
-	s.config.Log.Error("a file is damaged; do not stop the node before it is repaired", "err", err)
+	s.config.Log.Error("a file is damaged; the node tries to repair it by itself, so keep the node "+
+		"running until it logs the repair", "err", err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.status.Found++
