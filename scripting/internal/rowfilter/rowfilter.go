@@ -91,7 +91,8 @@ func (c *condition) parse(parts []json.RawMessage) error {
 	case !tests[at].hasOperand && c.text != "":
 		return fmt.Errorf("%s takes no value", c.operator)
 	case span != nil && len(span) != 2:
-		return errors.New("the fourth element must be two numbers")
+		return errors.New("the optional fourth element is a range, and must be a list of two " +
+			"numbers, such as [1,5]")
 	}
 	c.test = tests[at]
 	c.readOperand(span)
