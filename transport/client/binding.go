@@ -75,8 +75,9 @@ func checkBinding(w wire.Welcome, o wire.Origin, machine string) error {
 		return &unsureError{originOf(w, o), w.Node, fmt.Sprintf("the node cannot determine whether "+
 			"machine %s exists: %s", cmp.Or(machine, core.DefaultMachine), o.Message)}
 	case o.Machine != machine || o.ID == 0 && machine != "":
-		return fmt.Errorf("%w: machine %.80q of history %v, want %s", ErrRefused, o.Machine, o.ID,
-			machine)
+		return fmt.Errorf("%w: the client asked for machine %s, but the server answered for %.80q of "+
+			"history %v; check the endpoint", ErrRefused, cmp.Or(machine, core.DefaultMachine),
+			cmp.Or(o.Machine, core.DefaultMachine), o.ID)
 	}
 	return nil
 }

@@ -201,7 +201,8 @@ func (c *Conn) Deliver(msgs []core.Message) (int, error) {
 	t := c.t
 	for i := range msgs {
 		if m := &msgs[i]; m.From != c.hello.From || m.To != t.config.Node {
-			return 0, fmt.Errorf("node %d sent a message from %d to %d", c.hello.From, m.From, m.To)
+			return 0, fmt.Errorf("protocol error: node %d sent a message from %d to %d over its "+
+				"connection to this node; report this as a bug", c.hello.From, m.From, m.To)
 		}
 	}
 	c.mu.Lock()

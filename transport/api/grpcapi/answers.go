@@ -50,7 +50,7 @@ func appendValue(dst []byte, number protowire.Number, canonical []byte) ([]byte,
 	w := writer{dst, value.NewReader(canonical)}
 	err := w.value(number, 0)
 	if err == nil && w.r.More() {
-		err = fmt.Errorf("%w: bytes behind the value", value.ErrInvalid)
+		err = fmt.Errorf("%w: the machine's answer has extra bytes after its value", value.ErrInvalid)
 	}
 	return w.dst, err
 }

@@ -111,7 +111,8 @@ func (r *result) appendFailure(dst []byte, l *line) []byte {
 		ms, waits := api.Waits(f)
 		switch {
 		case waits:
-			err = &core.Failure{Code: "waiting", Message: "the command waits for an event"}
+			err = &core.Failure{Code: "waiting", Message: "the command was not applied, because it " +
+				"would have to wait; send await, and then the command again"}
 			dst = append(appendName(dst, "waits"), "true"...) // a script may fail with that code too
 			if ms > 0 {
 				dst = appendNumber(dst, "wait_ms", uint64(ms))
@@ -122,7 +123,8 @@ func (r *result) appendFailure(dst []byte, l *line) []byte {
 				dst = appendNumber(dst, "unapplied_ms", uint64(unapplied.Milliseconds()))
 			}
 		case isWithdrawal(f):
-			err = &core.Failure{Code: "withdrawn", Message: "an earlier copy of the command was refused"}
+			err = &core.Failure{Code: "withdrawn", Message: "the command was withdrawn, and will never " +
+				"be applied; to run it, send it as a new call"}
 		case l.mayWait:
 			err = api.UnlessCannotWait(err)
 		}
