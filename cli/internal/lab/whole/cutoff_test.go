@@ -102,9 +102,9 @@ func TestNodeThatIsCutOffRefusesAtOnce(t *testing.T) {
 			f.wantWaiting(address + putPath)
 			f.Pass(cutOffTime - 6*time.Second)
 
-			why := fmt.Sprintf("node %d has not reached a majority of the voters for 10s; use", id)
-			f.wantRefused(address, "", "put", why)
-			f.wantRefused(address, "shop", "add", why)
+			why := fmt.Sprintf("node %d has not reached a majority of the voters", id)
+			f.wantRefused(address, "", "put", why+" for 10s; use another node")
+			f.wantRefused(address, "shop", "add", why+" of the machine shop for 10s; use another node")
 			f.wantAtOnce("POST", address+"/v1/machines/new/commands/add?k=k", unavailable)
 			f.wantAtOnce("GET", address+"/v1/queries/get?k=k&@read=stale", "200 ")
 			f.wantAtOnce("GET", address+"/status", "200 ")
@@ -119,6 +119,19 @@ func TestNodeThatIsCutOffRefusesAtOnce(t *testing.T) {
 			f.Pass(3 * time.Second)
 			f.wantAnswer("POST", address+putPath, "200 ")
 			f.wantAnswer("POST", address+addPath, "200 ")
+		}
+	})
+}
+
+func TestNodeWithAQuorumBlamesTheMachine(t *testing.T) {
+	withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
+		host := f.CreateMachine("shop", counter, 1).Replicas[0]
+		f.Host(host).Kill()
+		f.Pass(cutOffTime)
+		for _, id := range f.running() {
+			f.wantAtOnce("POST", f.api(id)+addPath, fmt.Sprintf("no replica of the machine shop answers "+
+				`(on the nodes [%d]): no majority of the voters of the machine shop has answered for 10s"`,
+				host))
 		}
 	})
 }

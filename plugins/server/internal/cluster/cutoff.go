@@ -2,31 +2,41 @@ package cluster
 
 import (
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // WhyCutOff returns an api.ErrCutOff if a new request should not wait at this node for the leader
 // of a group of which the node has a replica, and else nil.
-func (s *State) WhyCutOff(g core.GroupID) error { return s.explain(s.node.IsCutOff(g)) }
+func (s *State) WhyCutOff(g core.GroupID) error { return s.explain(g, s.node.IsCutOff(g)) }
 
 // WhyCutOffFrom is WhyCutOff for a group whose replicas are on other nodes.
-func (s *State) WhyCutOffFrom(replicas []core.NodeID) error {
+func (s *State) WhyCutOffFrom(g *directory.Group) error {
 	silent := 0
-	for _, id := range replicas {
+	for _, id := range g.Replicas {
 		if s.node.IsSilent(id) {
 			silent++
 		}
 	}
-	return s.explain(silent > 0 && 2*silent >= len(replicas))
+	return s.explain(g.ID, silent > 0 && 2*silent >= len(g.Replicas))
 }
 
-func (s *State) explain(lacksQuorum bool) error {
+// explain advises another node only if this one is cut off from the cluster itself. Otherwise all
+// nodes give the same text, so that a client can say it once.
+func (s *State) explain(id core.GroupID, lacksQuorum bool) error {
 	switch {
 	case s.IsRemoved():
 		return api.ErrRemoved
-	case lacksQuorum:
-		return api.CutOff("node %d has not reached a majority of the voters for %v; use another node, "+
-			"or run raft-client cluster why", s.config.Node, s.config.CutOffAfter)
+	case !lacksQuorum:
+		return nil
 	}
-	return nil
+	voters := "the voters"
+	if g := s.Directory().Group(id); id != core.DefaultGroup && g != nil {
+		voters += " of the machine " + g.Name
+	}
+	if id != core.DefaultGroup && !s.node.IsCutOff(core.DefaultGroup) {
+		return api.CutOff("no majority of %s has answered for %v", voters, s.config.CutOffAfter)
+	}
+	return api.CutOff("node %d has not reached a majority of %s for %v; use another node",
+		s.config.Node, voters, s.config.CutOffAfter)
 }

@@ -114,8 +114,8 @@ func (r *Relay) attempt(c *call) {
 		r.finish(c, *c.fallback)
 	default:
 		r.finish(c, core.Reply{Err: &wordedError{
-			fmt.Sprintf("no replica of the machine %s answers node %d; they are on the nodes %v",
-				g.Name, r.config.Node, g.Replicas), []error{&core.NotLeaderError{}},
+			fmt.Sprintf("no replica of the machine %s answers (on the nodes %v)", g.Name, g.Replicas),
+			[]error{&core.NotLeaderError{}},
 		}})
 	}
 }

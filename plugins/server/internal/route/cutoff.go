@@ -90,7 +90,7 @@ func (t *Router) whyCutOff(id core.GroupID) error {
 	c := t.config.Cluster
 	if id != core.DefaultGroup && t.servingReplica(id) == nil {
 		if g := c.Directory().Group(id); g != nil {
-			return c.WhyCutOffFrom(g.Replicas)
+			return c.WhyCutOffFrom(g)
 		}
 	}
 	return c.WhyCutOff(id)
