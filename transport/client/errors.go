@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 )
 
 // The errors of a Client. It also returns *core.Failure, and core's ErrTooLarge, ErrNoGroup,
@@ -20,6 +21,10 @@ var (
 	ErrNoAnswer = errors.New("client: a request was sent and not answered")
 	// ErrRefused: the server refuses this client, for its version or cluster, or for its own load.
 	ErrRefused = errors.New("client: connection refused by the server")
+	// ErrNeedsTLS is wrapped beside ErrRefused if the node requires TLS, and Config.TLS is nil.
+	ErrNeedsTLS = trouble.ErrNeedsTLS
+	// ErrNoTLS: Config.TLS is set, and the node does not use TLS.
+	ErrNoTLS = trouble.ErrNoTLS
 	// ErrStranger: the endpoint belongs to another cluster than the client, or to another history of
 	// it. No request was sent.
 	ErrStranger = errors.New("client: endpoint of another cluster")

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -48,11 +47,13 @@ type tally struct {
 	silent     int      // endpoints that do not answer
 	addresses  []string // of the silent endpoints whose errors name one
 	reasons    []string // why they are silent
-	others     []string // what the other nodes have said
+	others     remarks  // what the other nodes have said
+	step       string   // that mends one of the others; empty: none is known
 }
 
 // describeAttempts returns what the errors of the endpoints amount to, and the next step.
-func describeAttempts(causes []error, endpoints []string) (what, step string) {
+// wasSent says that a node has taken the request.
+func describeAttempts(causes []error, endpoints []string, wasSent bool) (what, step string) {
 	var t tally
 	for _, cause := range causes {
 		if errors.Is(cause, context.Canceled) {
@@ -60,14 +61,17 @@ func describeAttempts(causes []error, endpoints []string) (what, step string) {
 		}
 		t.add(cause)
 	}
+	isLate := t.silent == 0 || slices.Contains(t.reasons, timeout)
 	switch {
 	case t.leaderless > 0:
-		return strings.Join(append([]string{t.describeLeaderless()}, t.others...), "; "), askWhy
+		return t.describeLeaderless(), askWhy
 	case len(t.others) > 0:
-		return "no node could serve the request: " + strings.Join(t.others, "; "), askWhy
+		return "no node could serve the request: " + t.others.String(), cmp.Or(t.step, askWhy)
+	case wasSent && isLate:
+		return "a node was reached, but gave no result in time", askWhy
 	}
 	step = askWhy // a node that is slow may well run
-	if t.silent > 0 && !slices.Contains(t.reasons, timeout) {
+	if !isLate {
 		endpoints, step = t.addresses, "Is the cluster running?"
 	}
 	what = "no node answers"
@@ -87,7 +91,7 @@ func (t *tally) add(cause error) {
 	case isNotLeader && refused.Leader == 0:
 		t.leaderless++
 		if cause != refused { // the node has said why
-			t.others = appendNew(t.others, cause.Error())
+			t.others.add(refused.Endpoint, strings.TrimPrefix(cause.Error(), refused.Error()+": "))
 		}
 	case isLookup:
 		t.addSilent(lookup.Name, "the name does not resolve")
@@ -95,11 +99,11 @@ func (t *tally) add(cause error) {
 		t.addSilent("", timeout)
 	case isNetwork && op.Addr != nil:
 		t.addSilent(op.Addr.String(), innermost(op).Error())
-	case errors.Is(cause, core.ErrBusy):
-		busy := strings.Replace(cause.Error(), core.ErrBusy.Error(), "the node is busy", 1)
-		t.others = appendNew(t.others, busy)
 	default:
-		t.others = appendNew(t.others, cause.Error())
+		endpoint, err := cutEndpoint(cause)
+		reason, step := describeRefusal(err)
+		t.others.add(endpoint, reason)
+		t.step = cmp.Or(t.step, step)
 	}
 }
 
@@ -112,15 +116,22 @@ func (t *tally) addSilent(address, reason string) {
 }
 
 func (t *tally) describeLeaderless() string {
-	if t.silent == 0 {
+	switch {
+	case t.silent == 0 && len(t.others) == 0:
 		return "no leader: the nodes that answer have not elected one"
+	case t.silent == 0:
+		return "no leader: " + t.others.String()
 	}
 	verb := "are"
 	if t.leaderless == 1 {
 		verb = "is"
 	}
-	return fmt.Sprintf("no leader: only %d of %d nodes %s reachable", t.leaderless,
+	what := fmt.Sprintf("no leader: only %d of %d nodes %s reachable", t.leaderless,
 		t.leaderless+t.silent, verb)
+	if len(t.others) > 0 {
+		what += "; " + t.others.String()
+	}
+	return what
 }
 
 // maxUsualID is the highest id of a node whose default port for peers portHint knows.

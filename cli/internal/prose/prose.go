@@ -46,6 +46,9 @@ func describe(err error, c Context) (what, step string) {
 		what = strings.Replace(err.Error(), r.Error(), r.reason, 1)
 		return what + "\n  - " + strings.Join(r.steps, "\n  - "), ""
 	}
+	if r, ok := errors.AsType[*reworded](err); ok {
+		return strings.Replace(err.Error(), r.Error(), r.what, 1), r.step
+	}
 	if f, ok := errors.AsType[*core.Failure](err); ok {
 		return describeFailure(err, f, c), failureSteps[f.Code]
 	}
@@ -54,7 +57,8 @@ func describe(err error, c Context) (what, step string) {
 		what = strings.Replace(what, unknown.Error(), describeUnknown(unknown), 1)
 	} else if attempts := attemptsIn(err); attempts != nil {
 		var summary string
-		summary, step = describeAttempts(attempts.Unwrap()[1:], c.Endpoints)
+		wasSent := errors.Is(err, client.ErrNoAnswer)
+		summary, step = describeAttempts(attempts.Unwrap()[1:], c.Endpoints, wasSent)
 		what = strings.Replace(what, attempts.Error(), summary, 1)
 		what = strings.Replace(what, " ("+client.ErrNoAnswer.Error()+")", "", 1)
 	} else if refused, ok := errors.AsType[*client.NotLeader](err); ok && refused.Leader != 0 {
@@ -125,3 +129,14 @@ type refusal struct {
 }
 
 func (r *refusal) Unwrap() error { return r.error }
+
+// Reword returns err, for which a person gets other words, because the command knows more.
+func Reword(err error, what, step string) error { return &reworded{err, what, step} }
+
+// reworded is the result of Reword.
+type reworded struct {
+	error
+	what, step string
+}
+
+func (r *reworded) Unwrap() error { return r.error }

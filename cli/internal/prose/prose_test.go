@@ -2,6 +2,8 @@ package prose
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -60,6 +62,59 @@ func TestErrorsBecomeSentences(t *testing.T) {
 		"shop: no\n  - this":        fmt.Errorf("shop: %w", Refusal("refused", "no", "this")),
 	} {
 		if got := Of(err, Context{Endpoints: []string{"db:8101"}}); got != "error: "+want+"\n" {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestNodeThatTookTheRequestIsNotCalledSilent(t *testing.T) {
+	const late = "a node was reached, but gave no result in time. " + askWhy
+	refused := failed(8101, syscall.ECONNREFUSED)
+	for _, c := range []struct {
+		causes []error
+		want   string
+	}{
+		{[]error{context.DeadlineExceeded}, late},
+		{[]error{refused, os.ErrDeadlineExceeded}, late},
+		{[]error{refused}, "no node answers at 127.0.0.1:8101 (connection refused). " +
+			"Is the cluster running?"}, // it has died since
+	} {
+		err := fmt.Errorf("%w (%w)", unavailable(c.causes...), client.ErrNoAnswer)
+		if got := Of(err, Context{}); got != "error: "+c.want+"\n" {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
+func TestSharedReasonIsSaidOnce(t *testing.T) {
+	const none = "no node could serve the request: "
+	at := func(format string, err error) error {
+		return unavailable(fmt.Errorf(format, "db@a:1", err), fmt.Errorf(format, "db@b:1", err))
+	}
+	const handshake = "TLS handshake with %s: %w"
+	unverified := func(err error) error { return &tls.CertificateVerificationError{Err: err} }
+	leaderless := func(endpoint, reason string) error {
+		return fmt.Errorf("%w: %s", &client.NotLeader{Endpoint: endpoint}, reason)
+	}
+	for want, err := range map[string]error{
+		none + "the node requires TLS. " + askAuthority: at("%s: %w",
+			fmt.Errorf("%w: %w", client.ErrRefused, client.ErrNeedsTLS)),
+		none + "the node does not use TLS. Connect without --tls and the --tls.* settings.": at(
+			handshake, client.ErrNoTLS),
+		none + "the node's certificate is signed by an unknown authority. " + askAuthority: at(
+			handshake, unverified(x509.UnknownAuthorityError{})),
+		none + "the node's certificate is not valid for db. Give a name of the certificate with " +
+			"--tls.name.": at(handshake,
+			unverified(x509.HostnameError{Certificate: new(x509.Certificate), Host: "db"})),
+		none + "the node is busy. " + askWhy: at("%s: %w", core.ErrBusy),
+
+		"no leader: x. " + askWhy: unavailable(leaderless("a:1", "x"), leaderless("b:1", "x")),
+		"no leader: a:1, c:1: x; b:1: y. " + askWhy: unavailable(
+			leaderless("a:1", "x"), leaderless("b:1", "y"), leaderless("c:1", "x")),
+		"no leader: only 2 of 3 nodes are reachable; x. " + askWhy: unavailable(
+			leaderless("a:1", "x"), leaderless("b:1", "x"), failed(8101, syscall.ECONNREFUSED)),
+	} {
+		if got := Of(err, Context{}); got != "error: "+want+"\n" {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
