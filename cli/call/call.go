@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/moment/past"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/prose"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -97,8 +98,9 @@ func action(env connect.Env, call func(string, ...any) connect.Call) cli.ActionF
 }
 
 func run(ctx context.Context, o Options) error {
+	var kind, verb string // of the function, if the other command has to call it
 	err := o.With(func(s *connect.Session) error {
-		return calls.Try(o.Err, o.Call(o.Name), o.Args,
+		err := calls.Try(o.Err, o.Call(o.Name), o.Args,
 			func() (core.Description, error) { return describe.Fetch(ctx, o.Options) },
 			func(c connect.Call) error {
 				err := s.Call(ctx, c)
@@ -107,25 +109,33 @@ func run(ctx context.Context, o Options) error {
 				}
 				return err
 			})
+		if kind, verb = otherKind(ctx, o, err); kind == "" {
+			return err
+		}
+		return prose.Reword(err, o.Name+" is a "+kind, "Use tidelock "+verb+" "+o.Name+".")
 	})
-	adviseOtherKind(ctx, o, err)
+	if kind != "" && !o.ReportsProse() {
+		quote.Fprintf(o.Err, "%s is a %s; use raft-client %s %[1]s\n", o.Name, kind, verb)
+	}
 	return err
 }
 
-// adviseOtherKind names the right command after call of a query, or query of a command.
-func adviseOtherKind(ctx context.Context, o Options, err error) {
+// otherKind returns the kind of the function and the right command after call of a query, or query
+// of a command. After other errors both are empty.
+func otherKind(ctx context.Context, o Options, err error) (kind, verb string) {
 	f, ok := errors.AsType[*core.Failure](err)
 	if !ok || f.Code != "unknown_command" && f.Code != "unknown_query" {
-		return
+		return "", ""
 	}
 	isQuery, kind, verb := true, "query", "query"
 	if o.Call(o.Name).Kind == core.RequestQuery {
 		isQuery, kind, verb = false, "command", "call"
 	}
 	d, _ := describe.Fetch(ctx, o.Options) // without a description, there is no advice
-	if _, ok := d.Find(o.Name, isQuery); ok {
-		quote.Fprintf(o.Err, "%s is a %s; use raft-client %s %[1]s\n", o.Name, kind, verb)
+	if _, ok := d.Find(o.Name, isQuery); !ok {
+		return "", ""
 	}
+	return kind, verb
 }
 
 // keyFunctions has the functions of the machine kv whose first argument is a key.

@@ -19,7 +19,7 @@ func (o Options) BodyOf(err error) exit.Body { return exit.BodyOf(o.withRights(e
 // and a program a line of JSON on Out. line is the number of the line in a batch, or zero.
 func (o Options) Report(err error, line int) error {
 	report := o.reportJSON
-	if o.UsesProse && !o.JSON && program.IsTerminal(o.Out) {
+	if o.ReportsProse() {
 		report = o.reportProse
 	}
 	if printErr := report(err, line); printErr != nil {
@@ -27,6 +27,9 @@ func (o Options) Report(err error, line int) error {
 	}
 	return exit.Reported(err)
 }
+
+// ReportsProse reports whether Report words errors for a person.
+func (o Options) ReportsProse() bool { return o.UsesProse && !o.JSON && program.IsTerminal(o.Out) }
 
 func (o Options) reportJSON(err error, line int) error {
 	body := o.BodyOf(err)

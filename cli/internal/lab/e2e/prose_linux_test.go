@@ -20,6 +20,9 @@ func TestOnlyAPersonAtATerminalGetsProse(t *testing.T) {
 		"tidelock call x | cat":         inJSON + "0",
 		"raft-client call x":            inJSON + "1",
 
+		"tidelock call len":  "error: len is a query. Use tidelock query len.\r\n1",
+		"tidelock query put": "error: put is a command. Use tidelock call put.\r\n1",
+
 		"tidelock get":               "error: " + usage + "tidelock get --help\r\n64",
 		"tidelock get --output json": "tidelock: " + usage + "tidelock get --help\r\n64",
 		"raft-client get":            "raft-client: " + usage + "raft-client get --help\r\n64",
