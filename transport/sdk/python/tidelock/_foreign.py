@@ -62,7 +62,8 @@ class Unwrap:
 
     def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
         first = error and (error.__cause__ or error.__context__)
-        if first is None or first is self._handled:
+        is_of_codec = isinstance(error, UnicodeError)
+        if first is None or first is self._handled or is_of_codec:
             return
         is_copy = type(first) is kind and "codec failed" in str(error)
         if is_copy or kind is KeyError:
