@@ -66,6 +66,28 @@ func ExampleDialConfig() {
 	// Output: <nil> <nil>
 }
 
+func ExampleDialConfig_endUsers() {
+	ctx, node, stop := startShop()
+	defer stop()
+	endpoints := []string{node.Addr()}
+	type userToken struct{}
+
+	c, err := tidelock.DialConfig(ctx, tidelock.Config{
+		Endpoints: endpoints,
+		Token: func(ctx context.Context) (string, error) {
+			token, _ := ctx.Value(userToken{}).(string) // your middleware sets it
+			return token, nil
+		},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	ctx = context.WithValue(ctx, userToken{}, "ignored while access control is off")
+	fmt.Println(tidelock.Query[*int](ctx, c, "sold", "tea"))
+	// Output: <nil> <nil>
+}
+
 func ExampleClient_On() {
 	ctx, node, stop := startShop()
 	defer stop()
