@@ -256,6 +256,15 @@ func (r outcome) Text(w io.Writer) error {
 		quote.Fprintf(&b, "lost    nodes %s: never start them again\n", list(r.Lost))
 	}
 	quote.Fprintf(&b, "loss    %s\n", r.Loss)
+	if len(r.Missing) > 0 {
+		quote.Fprintf(&b, "missing no replica of %s is here: unless a survivor on another host has one, "+
+			"all that data is lost; first check your backup with tidelock restore BACKUP --plan\n",
+			datadir.Some(r.Missing))
+	}
+	if r.MissingError != "" {
+		quote.Fprintf(&b, "missing machines without a replica here cannot be listed: %s\n",
+			r.MissingError)
+	}
 	for _, s := range r.Signs {
 		quote.Fprintf(&b, "seen    node %d is not reachable from here: %s\n", s.Node, s.Seen)
 	}

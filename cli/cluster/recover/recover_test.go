@@ -78,3 +78,11 @@ func TestPlansAdviseToSaveTheLogsThatAreNotKept(t *testing.T) {
 		t.Errorf("got %s, %v", &b, err)
 	}
 }
+
+func TestPlanNamesTheMachinesWithoutAReplica(t *testing.T) {
+	var b strings.Builder
+	plan := outcome{Recovery: datadir.Recovery{Missing: []string{"solo"}}}
+	if err := plan.Text(&b); err != nil || !strings.Contains(b.String(), "no replica of solo") {
+		t.Errorf("got %s, %v", &b, err)
+	}
+}

@@ -38,6 +38,11 @@ type Recovery struct {
 	Confirm   string        `json:"confirm"`   // changes with the logs of the survivors
 	Commands  []string      `json:"commands"`  // the commands for the operator to run next
 
+	// Missing has the named machines of which no directory on this host has a replica, and
+	// MissingError says why they are unknown. Only a plan has them.
+	Missing      []string `json:"missing,omitempty"`
+	MissingError string   `json:"missing_error,omitempty"`
+
 	// Reaches compare the survivors with the archive, which is not read yet. Only a plan has them.
 	Reaches []diagnose.ArchiveReach `json:"-"`
 }
@@ -118,8 +123,35 @@ func Recover(r RecoverRequest) (done Recovery, err error) {
 		err = v.carryOut()
 	} else if err == nil {
 		v.Reaches = v.reaches()
+		v.findMissing()
 	}
 	return v.Recovery, err
+}
+
+// findMissing sets Missing from the newest log on this host. An error does not end the recovery,
+// which does not need the list of machines.
+func (v *recovery) findMissing() {
+	var newest *Survivor
+	var kept []string
+	for i, s := range v.Recovery.Survivors {
+		kept = append(kept, s.Machines...)
+		if s.Dir != "" && (newest == nil || newest.Last.Before(s.Last)) {
+			newest = &v.Recovery.Survivors[i]
+		}
+	}
+	if newest == nil || newest.Last.Index == 0 {
+		return
+	}
+	listed, err := newest.data.readMachines()
+	if err != nil {
+		v.MissingError = err.Error()
+	}
+	for _, name := range listed {
+		if !slices.Contains(kept, name) {
+			v.Missing = append(v.Missing, name)
+		}
+	}
+	slices.Sort(v.Missing)
 }
 
 // gather locks and reads the directories.

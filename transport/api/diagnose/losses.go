@@ -44,8 +44,43 @@ func (a adviser) adviseToRecover() {
 		steps = append(steps, do(actCopyData, "copy the data directories of %s: %s", nodeNames(rivals),
 			onlyNewestLog).at(rivals...))
 	}
-	f.adviseLoss(disksLost(lost...), Loss{[]string{core.DefaultMachine}, union(lost, rivals...)},
-		append(steps, planRecovery(ids(survivors))...)...)
+	gone := v.onlyOn(lost)
+	if gone != nil {
+		f.saw("no node that answers has the data of %s: a recovery cannot bring that back, only a "+
+			"backup can", machineNames(gone))
+		steps = slices.Insert(steps, 0, v.checkBackup())
+	}
+	f.Advise(Remedy{
+		If: disksLost(lost...), Loses: &Loss{[]string{core.DefaultMachine}, union(lost, rivals...)},
+		LosesAll: gone, Steps: append(steps, planRecovery(ids(survivors))...),
+	})
+}
+
+// onlyOn returns the named machines that lose all their data with some nodes: no replica that
+// answers has entries, and no other member is known to have had any.
+func (v *View) onlyOn(nodes []core.NodeID) (names []string) {
+	isAmong := func(id core.NodeID) bool { return slices.Contains(nodes, id) }
+	isOther := func(id core.NodeID) bool { return !isAmong(id) && v.isMember(id) }
+	for _, m := range v.machines {
+		sources := m.group.Replicas
+		if m.group.From != nil { // it is moving
+			sources = m.group.From
+		}
+		isConfined := slices.ContainsFunc(sources, isAmong) && !slices.ContainsFunc(sources, isOther)
+		if isConfined && appendNewest(nil, v.logsOf(m)) == nil {
+			names = append(names, m.group.Name)
+		}
+	}
+	return names
+}
+
+// checkBackup returns the step that comes before all data of a machine is given up.
+func (v *View) checkBackup() Step {
+	s := look("tidelock restore BACKUP --plan")
+	if url := LocationOf(v.Nodes, v.census).URL; url != "" {
+		s = look("tidelock restore %s --plan", url)
+	}
+	return s.saying("see how old your newest backup is")
 }
 
 // onlyNewestLog says what a recovery does to the nodes of rivalLogs.
@@ -113,16 +148,25 @@ func (a adviser) emptying(c *Condition, id core.NodeID) (_ Remedy, ok bool) {
 	return Remedy{If: c, Loses: &loses, Steps: []Step{v.startEmpty(id)}}, true
 }
 
-// adviseToRemove adds the remedy for a member that will never run again.
+// adviseToRemove adds the remedy for a member that will never run again. The loss of all data of a
+// machine is left to machinesWithoutQuorum, whose remedy checks the backup first.
 func (a adviser) adviseToRemove(id core.NodeID) {
 	v := a.view
 	if !v.worksWithout(id) || v.surveyErr != nil {
 		return
 	}
-	if _, dependent := v.placedOn(id); dependent != nil {
+	_, dependent := v.placedOn(id)
+	gone := slices.DeleteFunc(v.onlyOn(union(ids(v.silent()), id)), func(name string) bool {
+		return !slices.Contains(dependent, name)
+	})
+	switch {
+	case len(gone) > 0:
+		a.finding.adviseIf(hostsGone(id), do(actSeeOthers, "do not remove it yet, which may give up all "+
+			"data of %s: follow the finding %s", machineNames(gone), causeMachineNoQuorum.name))
+	case dependent != nil:
 		a.finding.adviseLoss(hostsGone(id), Loss{dependent, []core.NodeID{id}},
 			run("raft-client cluster remove %d --force", id))
-	} else {
+	default:
 		a.finding.adviseIf(hostsGone(id), run("raft-client cluster remove %d", id))
 	}
 }

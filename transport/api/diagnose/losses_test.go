@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -98,5 +99,49 @@ func TestMachineIsNotDroppedWhileARemovedNodeShowsItsReplica(t *testing.T) {
 	}
 	if _, text := adviceOn(h.view(), "removed"); !strings.Contains(text, "keep its data directory") {
 		t.Errorf("got %s, want to keep the replica of node 4", text)
+	}
+}
+
+// confine leaves a machine with one replica, of which the other nodes have no copy.
+func (h *hosting) confine(machine int, id core.NodeID) {
+	g := h.Directory.Groups[machine]
+	g.Replicas = []core.NodeID{id}
+	for i := range h.Nodes {
+		h.Nodes[i].Replicas = slices.DeleteFunc(h.Nodes[i].Replicas, func(r directory.Replica) bool {
+			return r.Group == g.ID && h.Nodes[i].Node != id
+		})
+	}
+}
+
+func TestRecoveryNamesTheMachinesThatLoseAllData(t *testing.T) {
+	for id, isLost := range map[core.NodeID]bool{2: true, 3: false} {
+		h := lostMajority()
+		h.schedule(3)
+		h.confine(0, id)
+		_, text := adviceOn(h.view(), "no_quorum")
+		before, _, _ := strings.Cut(text, "stop node 3")
+		for _, part := range []string{"has the data of machine m0", "gives up all data of machine m0",
+			"newest backup is: tidelock restore file:///b --plan"} {
+			if strings.Contains(before, part) != isLost {
+				t.Errorf("on node %d: got %s, want %q: %v", id, text, part, isLost)
+			}
+		}
+	}
+}
+
+func TestOnlyDataIsNotRemovedBeforeTheBackupIsChecked(t *testing.T) {
+	h := hostingOf(2)
+	h.confine(0, 3)
+	h.confine(1, 3)
+	h.kill(3)
+	const all = "all data of 2 machines (m0, m1)"
+	if _, text := adviceOn(h.view(), "down"); strings.Contains(text, "cluster remove") ||
+		!strings.Contains(text, all) {
+		t.Errorf("got %s", text)
+	}
+	_, text := adviceOn(h.view(), "machine_no_quorum")
+	before, _, hasRemove := strings.Cut(text, "cluster remove 3 --force")
+	if !hasRemove || !strings.Contains(before, "BACKUP --plan") || !strings.Contains(before, all) {
+		t.Errorf("got %s", text)
 	}
 }

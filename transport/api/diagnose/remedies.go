@@ -22,6 +22,8 @@ type Remedy struct {
 
 	// KeepsData limits Loses: the data stays, but acknowledged writes may come out differently.
 	KeepsData bool `json:"keeps_data,omitempty"`
+	// LosesAll extends Loses: these machines lose all their data.
+	LosesAll []string `json:"loses_all,omitempty"`
 }
 
 // Condition is a fact that only the operator can know.
@@ -235,6 +237,10 @@ func (r Remedy) Lines() []string {
 func (r Remedy) lines() (list []string) {
 	lead := ""
 	switch {
+	case r.LosesAll != nil && r.If != nil && r.Loses != nil:
+		all := Loss{Machines: r.LosesAll}
+		list, lead = []string{"if " + r.If.Text + " (this gives up " + all.text() + ", and " +
+			r.Loses.text() + "):"}, "  "
 	case r.losesOnlyRecentWrites():
 		what := "recent writes"
 		if !slices.Equal(r.Loses.Machines, []string{core.DefaultMachine}) {

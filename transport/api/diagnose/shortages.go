@@ -88,11 +88,10 @@ func (a adviser) remediesFor(s shortage) []Remedy {
 		if mayBeLeft && !isSalvaged {
 			a.adviseOnLeftover(s)
 		}
-		test := look("tidelock restore BACKUP --plan").saying("see how old your newest backup is")
 		restore := run("raft-client machine restore %s FILE", name).as(actRestore).
 			saying("from that backup")
 		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}},
-			append([]Step{test}, a.replace(s.machine, restore)...)...)
+			append([]Step{a.view.checkBackup()}, a.replace(s.machine, restore)...)...)
 	}
 	return f.Remedies
 }
@@ -269,8 +268,12 @@ func (a adviser) replace(m *machine, restore Step) (steps []Step) {
 	stopped := a.stoppedAmong(union(m.group.Replicas, m.group.From...))
 	if holdUpDrop(m.group, stopped) {
 		list := strings.ReplaceAll(commaList(stopped), ",", " ")
-		steps = append(steps, run("raft-client cluster remove "+list+" --force").
-			saying("give up the replicas of all machines on %s", nodeNames(stopped)))
+		remove := run("raft-client cluster remove "+list+" --force").
+			saying("give up the replicas of all machines on %s", nodeNames(stopped))
+		if gone := v.onlyOn(stopped); len(gone) > 0 && !slices.Equal(gone, []string{m.group.Name}) {
+			remove = remove.saying("%s, and so all data of %s", remove.Text, machineNames(gone))
+		}
+		steps = append(steps, remove)
 	}
 	n, wanted := a.replicasFor(m), m.group.WantedReplicas()
 	isDefault := m.group.WantedLater && v.source != nil && len(v.source.Group.Members) < wanted
