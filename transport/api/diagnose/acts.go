@@ -127,11 +127,15 @@ func dropMachine(name string) Step {
 	return run("raft-client machine drop %s --confirm %s", name, name)
 }
 
+// emptyNodes prepares stopped nodes for a restore. With discovery, that needs nodes that wait.
+const emptyNodes = "move each node's data directory away, and keep it; with --discover, also " +
+	"start the nodes on all hosts, where they wait without data"
+
 // restoreCluster returns the act of beginning a new cluster from a backup. With discovery, each
 // restored node would begin a cluster of its own.
 func restoreCluster() Step {
-	return do(actRestore, "stop all nodes, and run tidelock restore on one host if the nodes use "+
-		"--discover, else on each with the same backup")
+	return do(actRestore, "stop all nodes; %s; then run tidelock restore: with --discover on one "+
+		"host, else on each with the same backup, before its node starts", emptyNodes)
 }
 
 // describe returns the command that shows the replicas of a machine.

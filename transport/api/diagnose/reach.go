@@ -152,9 +152,10 @@ func stepsBefore(all []ArchiveReach) []Step {
 			as(actCopyData).saying("save from its survivor each machine that may be ahead of the archive "+
 			"(%s), and restore it from that file in the end", listed(ahead)))
 	}
-	return append(steps, run("tidelock restore %s", all[0].URL).as(actRestore).saying("restore the "+
-		"archive in place of a recovery: set all data directories aside, and run this with the "+
-		"node's flags, on one waiting host with --discover, else on each with a new --cluster"))
+	restore := run("tidelock restore %s", all[0].URL).as(actRestore).
+		saying("restore the archive in place of a recovery, with the node's flags: with --discover on " +
+			"one host, else on each before its node starts, with a new --cluster")
+	return append(steps, do(actSetAside, emptyNodes), restore)
 }
 
 // testArchive returns the step that every restore in place of a recovery begins with.

@@ -90,7 +90,7 @@ func TestClusterIsRestoredOnlyIfTheDefaultMachineLags(t *testing.T) {
 	for reach, want := range map[string]string{
 		ReachNoFurther: `then restore machine lags in .*: tidelock cluster why$`,
 		ReachFurther: `then stop all nodes\nthen save .*\(ahead, unsaved\).*--save FILE\n` +
-			`.*: tidelock restore file:///b$`,
+			`then move .* start the nodes .*\n.*: tidelock restore file:///b$`,
 	} {
 		all[0].Reach = reach
 		got := strings.Join(RestoreFirst(all), "\n")
