@@ -204,6 +204,9 @@ func nobodyAnswers(v *View) []Finding {
 	f := finding(Error, causeNobodyAnswers, v.Replicas, "no node answers here")
 	for _, n := range v.Nodes {
 		f.saw("%s: %s", n.Endpoint, n.reason())
+		if n.mayBeForPeers() {
+			f.Text = "no node answers here, and " + peerPortHint
+		}
 	}
 	f.advise(askAtAll())
 	f.advise(do(actStart, "start the nodes as before, on the same data directories"))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -85,6 +86,21 @@ func wraps[E error](err error) bool {
 
 // refuses reports whether something runs at the endpoint, and has not given its status.
 func (n *Node) refuses() bool { return n != nil && n.outcome() > gotNothing }
+
+// The default ports for peers are defaultPeerPort plus an id up to maxUsualID.
+const (
+	defaultPeerPort = 9000
+	maxUsualID      = 99
+)
+
+const peerPortHint = "this is usually a port for peers (clients use one such as 8101)"
+
+// mayBeForPeers reports whether an endpoint has a default port for peers, and no API has answered.
+func (n *Node) mayBeForPeers() bool {
+	port, _ := strconv.Atoi(n.Endpoint[strings.LastIndex(n.Endpoint, ":")+1:])
+	isAPI := slices.Contains([]outcome{gotStatus, gotDenied, gotBusy}, n.outcome())
+	return !isAPI && defaultPeerPort <= port && port <= defaultPeerPort+maxUsualID
+}
 
 // isDistrusted reports whether this client has refused the certificate at an endpoint.
 func (n *Node) isDistrusted() bool {
@@ -179,10 +195,12 @@ func refused(v *View) (list []Finding) {
 	for kind := gotDenied; kind <= gotBusy; kind++ {
 		f := finding(Warning, cause{}, nil, "") // see explainRefusal
 		var who []string
+		isPeerPort := false
 		for _, n := range v.refusers() {
 			if n.outcome() != kind {
 				continue
 			}
+			isPeerPort = isPeerPort || n.mayBeForPeers()
 			f.saw("%s: %s", n.Endpoint, n.reason())
 			if n.ID == 0 {
 				who = append(who, n.Endpoint)
@@ -196,10 +214,17 @@ func refused(v *View) (list []Finding) {
 		if len(f.Nodes) > 0 {
 			who = append(who, nodeNames(f.Nodes))
 		}
-		if who != nil {
-			v.explainRefusal(&f, kind, listed(who))
-			list = append(list, f)
+		if who == nil {
+			continue
 		}
+		if isPeerPort {
+			f.advise(askAtAll())
+		}
+		v.explainRefusal(&f, kind, listed(who))
+		if isPeerPort {
+			f.Text = peerPortHint + ": " + f.Text
+		}
+		list = append(list, f)
 	}
 	return list
 }
@@ -240,6 +265,7 @@ func (v *View) explainRefusal(f *Finding, kind outcome, who string) {
 	case gotAlert:
 		say(causeWrongCertificate, "the certificate of this client is refused at %s")
 		f.advise(do(actLogIn, "ask again with a valid certificate in --tls.cert and --tls.key"))
+		f.adviseIf(persists(), do(actAskThere, "check that the port is for clients, not for peers"))
 	case gotOtherTLS:
 		say(causeTLSMismatch, "only one side uses TLS between this client and %s")
 		f.advise(do(actAskThere, "ask again with --tls.ca if the node requires TLS, else without"))

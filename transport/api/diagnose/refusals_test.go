@@ -145,3 +145,16 @@ func TestRefusalThatTheLeaderOutweighsIsADeclaredWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestPortForPeersIsNamed(t *testing.T) {
+	alert := &net.OpError{Op: "remote error", Err: tls.AlertError(116)}
+	for _, err := range []error{alert, trouble.ErrNeedsTLS, net.ErrClosed} {
+		for endpoint, want := range map[string]bool{"db@h:9000": true, "h:9002": true, "h:8101": false} {
+			f := NewView([]Node{{Endpoint: endpoint, Err: err, Error: err.Error()}}).checkedFindings()[0]
+			isFirst := strings.Contains(f.Next[0], "--api-listen")
+			if strings.Contains(f.Text, "port for peers") != want || want && !isFirst {
+				t.Errorf("%s, %v: got %+v", endpoint, err, f)
+			}
+		}
+	}
+}
