@@ -56,8 +56,8 @@ func wrongCertificate(v *View) []Finding {
 func (v *View) ownCertificates() (list []Finding) {
 	for _, r := range v.answered() {
 		now := time.Unix(0, r.Node.Status.Time)
-		wrong := r.finding(Error, causeWrongCertificate, "the certificate of node %d is not valid: new "+
-			"connections with it fail", r.ID)
+		wrong := r.finding(Error, causeWrongCertificate, "the certificate of node %d is not valid: "+
+			"unless the node still runs with an earlier one, new connections with it fail", r.ID)
 		soon := r.finding(Warning, causeCertificateEnds, "a certificate of node %d expires within 30 "+
 			"days; its connections will then fail", r.ID)
 		for _, c := range r.Node.Status.Certificates {

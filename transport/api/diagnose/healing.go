@@ -52,6 +52,8 @@ func (v *View) explainHealing(f *Finding, r *Replica) (needsHost bool) {
 		f.saw("the leader has --replace-after 0, so no spare takes its place")
 		return false
 	case !r.isVoter():
+	case len(spares) > 0 && v.Leader.Node.discovery().Unreplaced != "":
+		f.saw("no spare has taken its place: %s", v.Leader.Node.discovery().Unreplaced)
 	case len(spares) > 0:
 		f.saw("the leader gives its vote to a spare (%s)", names(spares))
 	case slices.ContainsFunc(v.Replicas, (*Replica).mayBeSpare):

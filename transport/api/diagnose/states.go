@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -122,6 +123,9 @@ func lagging(v *View, r *Replica) *Finding {
 	entries, age, known := v.Lag(r)
 	f := r.finding(Error, causeLagging, "node %d lags: %d committed entries are not applied there",
 		r.ID, entries)
+	if entries == 1 {
+		f.Text = fmt.Sprintf("node %d lags: 1 committed entry is not applied there", r.ID)
+	}
 	if known {
 		f.saw("its state is %v older than the newest", age.Round(time.Millisecond))
 	}
@@ -145,7 +149,15 @@ func lagging(v *View, r *Replica) *Finding {
 	}
 	f.advise(do(actWait, "wait"), look("raft-client cluster status").saying("check that its LAG "+
 		"falls"))
-	f.adviseIf(persists(), v.resync(r.ID, "--plan").as(actLook), v.resync(r.ID))
+	switch _, away := v.partition(v.Voters); {
+	case slices.ContainsFunc(away, func(o *Replica) bool { return o != r }): // r may be needed
+		f.adviseIf(persists(), seeOthers())
+	case entries < someEntries: // a new state would not be faster
+		f.adviseIf(persists(), do(actFixHost, "check the log of node %d, and the disk and load of its "+
+			"host", r.ID).at(r.ID))
+	default:
+		f.adviseIf(persists(), v.resync(r.ID, "--plan").as(actLook), v.resync(r.ID))
+	}
 	return &f
 }
 

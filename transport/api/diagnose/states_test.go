@@ -61,3 +61,28 @@ func TestKeptResultsAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestNoResyncIsAdvisedOnThinEvidence(t *testing.T) {
+	for name, change := range map[string]func([]Node){
+		"one entry": func(w []Node) {
+			groupOf(&w[2]).AppliedIndex, groupOf(&w[0]).AppliedTime, w[0].Status.Time = 49, 11e9, 20e9
+		},
+		"a voter is down": func(w []Node) { groupOf(&w[0]).CommitIndex = 5000; silent(w, 2) },
+	} {
+		w := healthyNodes()
+		change(w)
+		list, text := adviceOn(NewView(w), "lagging")
+		if list == nil || strings.Contains(text, "resync") {
+			t.Errorf("%s: got %s", name, text)
+		}
+	}
+}
+
+func TestInvalidFileMayNotBeInUse(t *testing.T) {
+	w := healthyNodes()
+	w[1].Status.Certificates = []core.CertificateStatus{{File: "node.pem", Error: "expired"}}
+	list, _ := adviceOn(NewView(w), "wrong_certificate")
+	if len(list) != 1 || !strings.Contains(list[0].Text, "unless the node still runs with") {
+		t.Errorf("got %+v", list)
+	}
+}

@@ -91,6 +91,11 @@ func TestDeadVoterIsReplacedInItsZone(t *testing.T) {
 			[]string{"a host in zone c"}, []string{"cluster remove"}},
 		"a spare in its zone": {dead("abc", "ac", "abc"), "error down",
 			[]string{"gives its vote to a spare (node 5)", "cluster remove 3"}, nil},
+		"a spare that the leader cannot promote": {func(w []Node) []Node {
+			w = dead("abc", "c", "abc")(w)
+			w[0].discovery().Unreplaced = "a reason"
+			return w
+		}, "error down, warning unreplaced", []string{"its place: a reason"}, []string{"gives its vote"}},
 		"two zones": {dead("aba", "a", ""), "error down",
 			[]string{"gives its vote to a spare (node 4)", "cluster remove 3"}, []string{"zone"}},
 		"a zone has the majority already": {dead("aab", "c", ""), "error down", nil,
