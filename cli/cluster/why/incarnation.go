@@ -92,8 +92,8 @@ func lossOf(v *diagnose.View, owner nodedir.Identity, own nodedir.Runs) core.Old
 func lostEntries(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere) {
 	f.Cause = "set_back"
 	f.Text = fmt.Sprintf("the directory of node %d is an older copy: it exits after its start", id)
-	f.Evidence = append(f.Evidence, "if there is a newer copy, put that back first; it needs the "+
-		"same remedy")
+	f.Evidence = append(f.Evidence, "if you have a newer copy of the directory, put it back first, "+
+		"because it may have more writes; the steps below are needed with either copy")
 	if e.lacks != nil {
 		f.Evidence = append(f.Evidence, saveFirst+": "+strings.Join(replayToEnd(quote.Path(dir)), " "))
 	}

@@ -124,7 +124,8 @@ func droppedWrite(v *View, r *Replica) *Finding {
 		return nil
 	}
 	f := r.finding(Warning, causeWriteDropped, "node %d has dropped its last write before a crash, "+
-		"which was damaged and may have been acknowledged", r.ID)
+		"which was damaged and may have been acknowledged; the node fetches it again if another "+
+		"replica has it", r.ID)
 	f.saw("%s", files.Dropped)
 	var alone []string
 	var steps []Step
@@ -141,7 +142,7 @@ func droppedWrite(v *View, r *Replica) *Finding {
 			"repeat those that are missing: no other node had them", machineNames(alone)))
 	}
 	f.advise(append(steps, do(actFixHost, "check the disk of node %d, because damage may recur; "+
-		"this warning ends when the node is stopped in order", r.ID).at(r.ID))...)
+		"this warning ends with the node's next clean restart", r.ID).at(r.ID))...)
 	return &f
 }
 

@@ -112,8 +112,8 @@ func planRecovery(survivors []core.NodeID) []Step {
 	return []Step{
 		look("tidelock recover DIR --survivors ID --plan").at(survivors...).
 			saying("note the --held value that this prints for each node, but confirm nothing yet"),
-		plan.saying("but on one only (first that of a node whose vote does not count), with the " +
-			"values of the others as --held ID=TERM.INDEX,ID=TERM.INDEX"),
+		plan.saying("preferably a node whose vote does not count, run this with the other nodes' " +
+			"values as --held ID=TERM.INDEX,ID=TERM.INDEX; it prints how to carry the plan out"),
 	}
 }
 

@@ -26,7 +26,7 @@ func lostKeys(v *View) []Finding {
 		return nil
 	}
 	f := finding(Warning, causeLostKeys, about, "tables of the script have lost keys: version 6 of "+
-		"the language encodes a list with as many holes as other keys without those keys")
+		"the language mistakes some tables with gaps for lists, and drops their other keys")
 	named := map[core.LostKeysStatus]bool{}
 	for _, r := range about {
 		for _, l := range r.Node.Status.LostKeys {
@@ -43,16 +43,17 @@ func lostKeys(v *View) []Finding {
 	}
 	f.advise(append(steps, run("raft-client script upgrade").saying("version 7 keeps all keys"),
 		look("raft-client script suspects").saying("list the rows that may have lost keys"),
-		look("tidelock log replay DIR").saying("print the lost keys, as far as the log of a node "+
-			"reaches"))...)
+		look("tidelock log replay DIR").saying("print the lost keys that a node's log still has, and "+
+			"write them again with your own commands"))...)
 	return []Finding{f}
 }
 
 func describeLoss(l core.LostKeysStatus) string {
-	text := fmt.Sprintf("%s into %s", count(int(l.Count), "table"), l.Into)
+	text := fmt.Sprintf("keys were lost in %s (used as: %s", count(int(l.Count), "table"), l.Into)
 	if l.Collection != "" {
 		text += " of " + l.Collection
 	}
+	text += ")"
 	if l.Index != 0 {
 		text += fmt.Sprintf(", last at index %d,", l.Index)
 	}

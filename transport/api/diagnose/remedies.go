@@ -275,7 +275,9 @@ func (r Remedy) losesOnlyRecentWrites() bool {
 
 // line returns the text of a step after some introductory phrases.
 func (s Step) line(before []string) string {
-	if s.Command != nil && s.Nodes != nil {
+	if s.Act == actPlan && len(s.Nodes) > 1 {
+		before = append(before, "on the host of one of "+nodeNames(s.Nodes))
+	} else if s.Command != nil && s.Nodes != nil {
 		before = append(before, "on the host of "+nodeNames(s.Nodes))
 	}
 	if s.Text != "" {

@@ -94,10 +94,12 @@ func digestChanged(v *View) []Finding {
 	for _, r := range list {
 		f.saw("node %d: %s", r.ID, describeReplay(r.Group.Replay))
 	}
-	f.adviseIf(when(ifChosen, f.Nodes, "only the digest was meant to change"),
-		do(actWait, "the warning ends with the next start of the node"))
-	f.advise(do(actRevert, "restart %s with the previous binary, ahead of the next "+
-		"snapshot", names(list)).at(f.Nodes...))
+	f.adviseIf(when(ifChosen, f.Nodes, "the authors of the new binary have changed only how the "+
+		"machine computes its digest"),
+		do(actWait, "do nothing: the warning ends with the next start of the node"))
+	f.adviseIf(when(ifChosen, f.Nodes, "they have not, or you do not know"),
+		do(actRevert, "restart %s with the previous binary now, because the next snapshot makes the "+
+			"new state permanent", names(list)).at(f.Nodes...))
 	return []Finding{f}
 }
 

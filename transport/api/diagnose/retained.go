@@ -36,9 +36,9 @@ func shortHistory(v *View) []Finding {
 	f := finding(Warning, causeHistoryShort, members, "less than --history can be undone")
 	f.saw("the retained log reaches back %v of %v, to entry %d", (keep - lacks).Round(time.Second),
 		keep, best.Index)
-	f.advise(do(actWait, "after a log purge, a move of all replicas or a burst of large commands, it "+
-		"is whole again in %v", lacks.Round(time.Second)),
-		do(actFreeSpace, "if it stays short, free space on the disks, or restart the nodes with a "+
-			"higher --history-bytes or a lower --history").at(f.Nodes...).stopping())
+	f.advise(do(actWait, "wait %v: after a log purge, a move of all replicas or a burst of large "+
+		"commands, the log grows back by itself", lacks.Round(time.Second)))
+	f.adviseIf(persists(), do(actFreeSpace, "free space on the disks, or restart the nodes with a "+
+		"higher --history-bytes or a lower --history").at(f.Nodes...).stopping())
 	return []Finding{f}
 }

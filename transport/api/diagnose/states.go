@@ -58,10 +58,16 @@ func diverged(v *View) []Finding {
 		}
 		f := finding(Error, causeDiverged, []*Replica{other, r}, "the states of nodes %d and %d differ",
 			other.ID, r.ID)
-		f.saw("at index %d the digests are %d and %d", g.AppliedIndex, other.Group.Digest, g.Digest)
+		for _, o := range v.answered() {
+			if o.Group.AppliedIndex == g.AppliedIndex && o.Group.Digest != 0 {
+				f.saw("at index %d, node %d has the digest %d", g.AppliedIndex, o.ID, o.Group.Digest)
+			}
+		}
+		f.saw("a node whose digest no other has is probably wrong; to check, run the same query on " +
+			"each with --target ID --read stale")
 		for _, wrong := range []*Replica{r, other} {
-			newAdviser(v, &f).adviseToResync(when(ifChosen, []core.NodeID{wrong.ID}, "the other nodes or a "+
-				"backup show that node %d is wrong", wrong.ID), wrong)
+			newAdviser(v, &f).adviseToResync(when(ifChosen, []core.NodeID{wrong.ID}, "node %d is the "+
+				"wrong one", wrong.ID), wrong)
 		}
 		return []Finding{f}
 	}

@@ -72,9 +72,10 @@ func stalledSchedule(v *View) []Finding {
 		"a restore has set the time of the log back", s.Stalled)
 	f.saw("it waits until %s", time.UnixMilli(s.StalledUntil).UTC().Format(time.RFC3339))
 	f.advise(look("raft-client timers list").saying("see the other schedules"))
-	f.adviseIf(when(ifChosen, nil, "the times that have run early may run again"),
-		run("raft-client timers skip %s", s.Stalled).saying("go on with the next time; in version 8 "+
-			"of the language, run script upgrade first"))
+	f.adviseIf(when(ifChosen, nil, "it is harmless to repeat the runs that came early while the "+
+		"clock was ahead"),
+		run("raft-client timers skip %s", s.Stalled).saying("resume the schedule from now (if this is "+
+			"refused for language 8, run tidelock script upgrade first)"))
 	return []Finding{f}
 }
 

@@ -68,8 +68,9 @@ func TestVotersWhoseDiskHasNoPlaceDoNotCount(t *testing.T) {
 				"  then copy the data directories of nodes 2 and 3: " + onlyNewestLog,
 				"  then on the host of nodes 2 and 3, note the --held value that this prints for each " +
 					"node, but confirm nothing yet: tidelock recover DIR --survivors ID --plan",
-				"  then on the host of nodes 2 and 3, but on one only (first that of a node whose vote does " +
-					"not count), with the values of the others as --held ID=TERM.INDEX,ID=TERM.INDEX: " +
+				"  then on the host of one of nodes 2 and 3, preferably a node whose vote does not count, " +
+					"run this with the other nodes' values as --held ID=TERM.INDEX,ID=TERM.INDEX; it " +
+					"prints how to carry the plan out: " +
 					"tidelock recover DIR --survivors 2,3 --plan"},
 		},
 		"one is being filled": {
