@@ -133,6 +133,23 @@ func TestRecoveryOfTheClusterKeepsOtherMachines(t *testing.T) {
 	})
 }
 
+func TestPlanListsTheMachinesThatNoSurvivorHas(t *testing.T) {
+	withHosting(t, Options{Nodes: 3}, func(t *testing.T, h hosting) {
+		h.CreateMachine("a", adder, 3)
+		survivor := h.outside(h.CreateMachine("solo", adder, 1))[0]
+		h.Settle()
+		for _, id := range h.Running() {
+			h.Host(id).Kill()
+		}
+		plan := must(datadir.Recover(datadir.RecoverRequest{
+			Dirs: []string{h.Host(survivor).Dir()}, Survivors: []core.NodeID{survivor},
+		}))
+		if !slices.Equal(plan.Missing, []string{"solo"}) {
+			t.Errorf("got %v, %s", plan.Missing, plan.MissingError)
+		}
+	})
+}
+
 // cutLog removes the entries of the default group after an index, at a node that is stopped.
 func (h hosting) cutLog(id core.NodeID, last core.Index) {
 	env := plugins.Env{
