@@ -148,27 +148,29 @@ func (a adviser) emptying(c *Condition, id core.NodeID) (_ Remedy, ok bool) {
 	return Remedy{If: c, Loses: &loses, Steps: []Step{v.startEmpty(id)}}, true
 }
 
-// adviseToRemove adds the remedy for a member that will never run again. The loss of all data of a
-// machine is left to machinesWithoutQuorum, whose remedy checks the backup first.
+// adviseToRemove adds the remedy for a member that will never run again.
 func (a adviser) adviseToRemove(id core.NodeID) {
 	v := a.view
 	if !v.worksWithout(id) || v.surveyErr != nil {
 		return
 	}
 	_, dependent := v.placedOn(id)
+	if dependent == nil {
+		a.finding.adviseIf(hostsGone(id), run("raft-client cluster remove %d", id))
+		return
+	}
+	r := Remedy{If: hostsGone(id), Loses: &Loss{dependent, []core.NodeID{id}}}
 	gone := slices.DeleteFunc(v.onlyOn(union(ids(v.silent()), id)), func(name string) bool {
 		return !slices.Contains(dependent, name)
 	})
-	switch {
-	case len(gone) > 0:
-		a.finding.adviseIf(hostsGone(id), do(actSeeOthers, "do not remove it yet, which may give up all "+
-			"data of %s: follow the finding %s", machineNames(gone), causeMachineNoQuorum.name))
-	case dependent != nil:
-		a.finding.adviseLoss(hostsGone(id), Loss{dependent, []core.NodeID{id}},
-			run("raft-client cluster remove %d --force", id))
-	default:
-		a.finding.adviseIf(hostsGone(id), run("raft-client cluster remove %d", id))
+	if len(gone) > 0 {
+		r.LosesAll, r.Steps = gone, []Step{v.checkBackup()}
 	}
+	if slices.Equal(gone, dependent) {
+		r.Loses = &Loss{Machines: gone}
+	}
+	r.Steps = append(r.Steps, run("raft-client cluster remove %d --force", id))
+	a.finding.Advise(r)
 }
 
 // adviseOnRemoved adds the remedy for a node that was removed and runs. Its data directory may be

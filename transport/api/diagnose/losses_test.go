@@ -135,13 +135,11 @@ func TestOnlyDataIsNotRemovedBeforeTheBackupIsChecked(t *testing.T) {
 	h.confine(1, 3)
 	h.kill(3)
 	const all = "all data of 2 machines (m0, m1)"
-	if _, text := adviceOn(h.view(), "down"); strings.Contains(text, "cluster remove") ||
-		!strings.Contains(text, all) {
-		t.Errorf("got %s", text)
-	}
-	_, text := adviceOn(h.view(), "machine_no_quorum")
-	before, _, hasRemove := strings.Cut(text, "cluster remove 3 --force")
-	if !hasRemove || !strings.Contains(before, "BACKUP --plan") || !strings.Contains(before, all) {
-		t.Errorf("got %s", text)
+	for _, cause := range []string{"down", "machine_no_quorum"} {
+		_, text := adviceOn(h.view(), cause)
+		before, _, hasRemove := strings.Cut(text, "cluster remove 3 --force")
+		if !hasRemove || !strings.Contains(before, "BACKUP --plan") || !strings.Contains(before, all) {
+			t.Errorf("%s: got %s", cause, text)
+		}
 	}
 }

@@ -237,10 +237,9 @@ func (r Remedy) Lines() []string {
 func (r Remedy) lines() (list []string) {
 	lead := ""
 	switch {
-	case r.LosesAll != nil && r.If != nil && r.Loses != nil:
-		all := Loss{Machines: r.LosesAll}
-		list, lead = []string{"if " + r.If.Text + " (this gives up " + all.text() + ", and " +
-			r.Loses.text() + "):"}, "  "
+	case r.LosesAll != nil && r.If != nil && r.Loses != nil && r.Loses.Nodes != nil:
+		what := quote.Sprintf("all data of %s, and %s", machineNames(r.LosesAll), r.Loses.text())
+		list, lead = []string{"if " + r.If.Text + " (this gives up " + what + "):"}, "  "
 	case r.losesOnlyRecentWrites():
 		what := "recent writes"
 		if !slices.Equal(r.Loses.Machines, []string{core.DefaultMachine}) {
