@@ -17,7 +17,7 @@ import (
 // renewedClaims differ between a JSON Web Token and its renewal.
 var renewedClaims = []string{"iat", "exp", "nbf", "jti"}
 
-// bearer holds the newest token of one identity, which is that of its first token.
+// bearer holds the newest token of one identity. The first token sets that identity.
 type bearer struct{ token atomic.Pointer[string] }
 
 // KeepIdentity returns a context whose requests all keep the identity of the first token that

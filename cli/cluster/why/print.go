@@ -34,7 +34,8 @@ func printReport(w io.Writer, r diagnose.Report, all bool) error {
 		printFinding(&b, findings[0], findings[1:n])
 		findings = findings[n:]
 	}
-	if len(r.Unsafe) > 0 && (all || diagnose.Healthy(r.Findings)) {
+	showsGate := all || diagnose.Healthy(r.Findings)
+	if showsGate && len(r.Unsafe) > 0 {
 		b.WriteString("\n")
 		for _, h := range r.Unsafe {
 			quote.Fprintf(&b, "/safez fails: %s\n", h.String())

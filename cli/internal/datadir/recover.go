@@ -135,7 +135,8 @@ func (v *recovery) findMissing() {
 	var kept []string
 	for i, s := range v.Recovery.Survivors {
 		kept = append(kept, s.Machines...)
-		if s.Dir != "" && (newest == nil || newest.Last.Before(s.Last)) {
+		isNewer := newest == nil || newest.Last.Before(s.Last)
+		if s.Dir != "" && isNewer {
 			newest = &v.Recovery.Survivors[i]
 		}
 	}

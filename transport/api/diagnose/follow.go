@@ -8,11 +8,11 @@ import (
 
 // This file decides which findings only follow from another.
 
-// consequence says that a finding with one of some causes explains those with others.
+// consequence says that a finding with one of some causes explains findings with some effects.
 type consequence struct {
 	causes, effects []cause
-	isLocal         bool // only an effect whose nodes are all among those of the cause
-	isOfMachines    bool // only an effect whose machines are all among those of the cause
+	isLocal         bool // only an effect whose nodes are all nodes of the cause
+	isOfMachines    bool // only an effect whose machines are all machines of the cause
 }
 
 // consequences has no cycle. The first row that fits a finding applies.

@@ -285,9 +285,14 @@ func readdress(r *Replica) Step {
 // those between a and b.
 func (v *View) explained(a, b *Replica) bool {
 	for _, o := range v.brokenLinks() {
-		if (o.to == a && (b == nil || o.from == b) || o.to == b && o.from == a) &&
-			(o.lacksTLS() || o.aboutCertificates() ||
-				b != nil && (o.unresolved != "" || o.refused() || o.isMisaddressed())) {
+		isFromB := b == nil || o.from == b
+		isToA, isToB := o.to == a && isFromB, o.to == b && o.from == a
+		if !isToA && !isToB {
+			continue
+		}
+		hasWrongAddress := o.unresolved != "" || o.refused() || o.isMisaddressed()
+		isOfPair := b != nil && hasWrongAddress
+		if o.lacksTLS() || o.aboutCertificates() || isOfPair {
 			return true
 		}
 	}

@@ -134,7 +134,9 @@ func (v *View) refusers() (list []*Node) {
 		isRepeated := n.ID == 0 && slices.ContainsFunc(v.Nodes, func(o Node) bool {
 			return o.ID != 0 && o.refuses() && strings.HasSuffix(n.Endpoint, "@"+o.Endpoint)
 		})
-		if r := v.find(n.ID); n.refuses() && !isRepeated && (r == nil || r.Group == nil) {
+		r := v.find(n.ID)
+		lacksStatus := r == nil || r.Group == nil
+		if n.refuses() && !isRepeated && lacksStatus {
 			list = append(list, n)
 		}
 	}

@@ -139,7 +139,8 @@ func (a adviser) isSettled(s shortage) bool {
 		case r.Member.Role == "joining", r.Group != nil && unready(r) != "":
 			return true
 		case v.isSurveyed(id):
-			return v.isCutFromLeader(id) || closed != nil && !closed.Damaged
+			isClosedIntact := closed != nil && !closed.Damaged
+			return v.isCutFromLeader(id) || isClosedIntact
 		}
 		return v.Runs(id)
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
-// lingerTime is how long the answer to a call waits for those of the other calls of its request.
+// lingerTime is how long the answer to a call waits for the other answers of its request.
 const lingerTime = 10 * time.Millisecond
 
-// batchList is a request with many calls: one batch, or those of several users. It submits the
-// calls, and collects and writes their answers.
+// batchList is a request with many calls: one batch, or the batches of several users. It submits
+// the calls, and collects and writes their answers.
 type batchList struct {
 	*exchange
 	lines    []line // the calls of all batches
@@ -38,7 +38,7 @@ func (x *exchange) newBatchList() *batchList {
 	return list
 }
 
-// only makes the lines the one batch of the list, whose user is that of the request.
+// only makes the lines the one batch of the list, with the request's credentials.
 func (list *batchList) only(lines []line) *batch {
 	b := &list.single
 	*b = batch{exchange: list.exchange, list: list, lines: lines, results: list.hold.Sibling()}

@@ -13,7 +13,7 @@ import (
 )
 
 // A shared request carries the batches of several users, each after a line with its token. The
-// request itself is that of a stranger. Each batch has an exchange of its own, with the credentials
+// request itself has no credentials. Each batch has an exchange of its own, with the credentials
 // and the holds of its user, and what would be the error of a whole /v1/batch is the answer to each
 // of its calls.
 

@@ -7,7 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// The memory of a shared request first counts for no user, like that of a stranger. The part of a
+// The memory of a shared request first counts for no user, like a stranger's memory. The part of a
 // batch counts for the user of its token, from before its calls start until that user has all
 // answers. If the request lasts, the rest counts for a user whose call keeps it open.
 

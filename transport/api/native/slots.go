@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// slotShare divides the limit of the budget into that of the slots of all connections.
+	// slotShare limits the slots of all connections to the budget's limit / slotShare.
 	slotShare = 16
 	// slotBytes is the memory of a slot beside its encoded credentials.
 	slotBytes = 256

@@ -3294,7 +3294,10 @@ var Retries = class {
     const age = (problem.uploadBegan ?? now()) - offeredAt;
     const wasFresh = !problem.isOfOtherCall && age < FRESH_TOKEN_SECONDS;
     this.rejected = { token, wasFresh };
-    return !before || token !== before.token && !(wasFresh && before.wasFresh);
+    if (!before)
+      return true;
+    const wereBothFresh = wasFresh && before.wasFresh;
+    return token !== before.token && !wereBothFresh;
   }
   /** Returns the seconds until the next attempt, or undefined if that would be in vain. */
   pauseAfter(call, problem, mayRenew) {
@@ -3454,7 +3457,8 @@ function hasRoom(owner, node, machine, commands) {
   if (!session || session.stamp < machine.forgottenAt)
     return false;
   const isPeer = node.history !== void 0 && node.history.id === owner.node.history?.id;
-  return (node === owner.node || isPeer) && session.hasRoom(commands, isPeer);
+  const knowsSession = node === owner.node || isPeer;
+  return knowsSession && session.hasRoom(commands, isPeer);
 }
 async function open(owner, exchange) {
   const old = owner.session;

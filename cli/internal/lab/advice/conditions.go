@@ -27,7 +27,9 @@ func holds(o *operator, c *diagnose.Condition, persists bool) bool {
 		return all(func(h *host) bool {
 			isSeen := h.Node != nil && !h.isUnreached  // one that is cut off may have intact replicas
 			isLeftOver := h.isRemoved && h.Node == nil // an earlier remedy reads it, if it has more
-			return h.isRetired || isLeftOver || h.isHarmed && h.spare == nil && (h.isEmpty || isSeen)
+			isCertain := h.isEmpty || isSeen
+			isLost := h.isHarmed && h.spare == nil && isCertain
+			return h.isRetired || isLeftOver || isLost
 		})
 	case "dir_gone":
 		return all(func(h *host) bool { return h.isEmpty })
@@ -74,8 +76,8 @@ func (o *operator) findLeftover(r diagnose.Remedy) (_ diagnose.Remedy, ok bool) 
 	machine, newest := r.Loses.Machines[0], new(host)
 	for _, id := range o.IDs() {
 		h := o.host(id)
-		isLevel := h.holds[machine] == newest.holds[machine]
-		if h.holds[machine] > newest.holds[machine] || isLevel && !h.isRemoved {
+		isLevelMember := h.holds[machine] == newest.holds[machine] && !h.isRemoved
+		if h.holds[machine] > newest.holds[machine] || isLevelMember {
 			newest = h
 		}
 	}

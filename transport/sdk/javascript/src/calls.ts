@@ -294,7 +294,9 @@ class Retries {
     const age = (problem.uploadBegan ?? now()) - offeredAt;
     const wasFresh = !problem.isOfOtherCall && age < FRESH_TOKEN_SECONDS;
     this.rejected = { token, wasFresh };
-    return !before || (token !== before.token && !(wasFresh && before.wasFresh));
+    if (!before) return true;
+    const wereBothFresh = wasFresh && before.wasFresh;
+    return token !== before.token && !wereBothFresh;
   }
 
   /** Returns the seconds until the next attempt, or undefined if that would be in vain. */

@@ -104,7 +104,8 @@ function hasRoom(owner: Owner, node: Node, machine: Machine, commands: number): 
   if (!session || session.stamp < machine.forgottenAt) return false;
   // A node that states no history may be too old for the session of another.
   const isPeer = node.history !== undefined && node.history.id === owner.node.history?.id;
-  return (node === owner.node || isPeer) && session.hasRoom(commands, isPeer);
+  const knowsSession = node === owner.node || isPeer;
+  return knowsSession && session.hasRoom(commands, isPeer);
 }
 
 async function open(owner: Owner, exchange: Exchange): Promise<Problem | undefined> {

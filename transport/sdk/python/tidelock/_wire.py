@@ -283,7 +283,8 @@ def _of_shared(problem: Problem, status: int, node: Node) -> Problem:
 
 def _may_pass(status: int) -> bool:
     """Reports whether a status says nothing about the route of the request."""
-    return status in (408, 421, 429) or (status >= 500 and status != 501)
+    is_server_error = status >= 500 and status != 501
+    return is_server_error or status in (408, 421, 429)
 
 
 def _hold(link: Link, seconds: float) -> None:
