@@ -99,7 +99,7 @@ func wantUnnamed(t *testing.T, dir, line, why string) {
 	code, out := run(dir, line)
 	if code != exit.OK || !strings.Contains(out, "(timers, expiry or other work that was due)") ||
 		strings.Count(out, "note: ") != 1 || !strings.Contains(out, why) ||
-		!regexp.MustCompile(`; try \S+ log explain (DIR )?24\n`).MatchString(out) {
+		!regexp.MustCompile(`; for one entry, try \S+ log explain (DIR )?24\n`).MatchString(out) {
 		t.Errorf("%s: got code %d, %s\nwant a note with %s", line, code, out, why)
 	}
 }
