@@ -18,7 +18,7 @@ func (r Runs) Check(store core.Store, dir string, owner Identity) error {
 	path := filepath.Join(dir, RunsName)
 	switch {
 	case r.Last == math.MaxUint32:
-		return fmt.Errorf("%s is probably damaged: its count of the node's starts is at the limit, "+
+		return fmt.Errorf("%s: probably damaged: its count of the node's starts is at the limit, "+
 			"%d; see docs/operate/recover.md#damaged-files", path, r.Last)
 	case r.Disk != 0 && r.Disk != owner.Disk:
 		return &core.CorruptError{Path: path, Offset: -1, Err: fmt.Errorf("it belongs to disk "+
