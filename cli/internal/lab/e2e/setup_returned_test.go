@@ -39,7 +39,7 @@ func oldHostsReturnJob(s *site) {
 			h.curl(8101))
 	}
 	address := s.founder.name + "|" + regexp.QuoteMeta(s.founder.ip)
-	remedy := `next  stop node 1 at \S*(` + address + "):"
+	remedy := `1\. stop node 1 at \S*(` + address + "):"
 	for _, h := range []*computer{s.hosts[0], s.founder} {
 		ask := "RAFT_TOKEN=$TOKEN raft-client cluster %s --tls.ca certs/ca.pem --endpoints %s@%s:8101"
 		s.desk.await(`(?s)old hosts have returned.*`+remedy, ask+" || true", "why", clusterName, h.ip)
