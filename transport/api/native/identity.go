@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -186,7 +185,7 @@ type statusRequest struct {
 // for another node, if this one has no replica of the machine.
 func (c *conn) addStatus(id uint64) {
 	if c.status == nil {
-		c.status = sync.OnceValue(func() *encodedStatus {
+		c.status = computedOnce(func() *encodedStatus {
 			s := &encodedStatus{NodeStatus: c.server.status(c.service)}
 			s.reply.Result.Value, s.reply.Err = json.Marshal(&s.NodeStatus)
 			return s
@@ -197,6 +196,21 @@ func (c *conn) addStatus(id uint64) {
 		return
 	}
 	c.answers = append(c.answers, c.encode(id, c.status().reply))
+}
+
+// computedOnce is sync.OnceValue for a status that may wait for another node. Further callers wait
+// on a channel, because waiting for a mutex would stop the virtual time of package synctest.
+func computedOnce(compute func() *encodedStatus) func() *encodedStatus {
+	result := make(chan *encodedStatus, 1)
+	result <- nil
+	return func() *encodedStatus {
+		s := <-result
+		if s == nil {
+			s = compute()
+		}
+		result <- s
+		return s
+	}
 }
 
 // isGuarded reports whether the guard has to allow a client to read a status.
