@@ -127,7 +127,7 @@ func (s *Space) judgeRefusal(of *Shelf, err error) (full core.NodeID) {
 			_, _ = fmt.Sscan(found[1], &full) // they are digits
 		}
 		isRight = full != 0 && strings.Contains(r.Text, "machine "+of.name) &&
-			strings.Contains(r.Text, "raft-client")
+			strings.Contains(r.Text, "tidelock ")
 	}
 	s.Room.Holds("refusals", isRight, "no certain refusal with machine, node and remedy: %v", err)
 	return full

@@ -60,7 +60,8 @@ func TestDropSaysThatAScheduleGoesOn(t *testing.T) {
 	withHosting(t, Options{Nodes: 1, Script: script}, func(_ *testing.T, h hosting) {
 		operator(h).says("1", "call soon", "OK")
 		operator(h).says("1", "timers drop --command tick", "warning: the schedule tick goes on")
-		operator(h).says("1", "timers drop --command tick", `"no_timer","message":"tick has only`)
+		operator(h).says("1", "timers drop --command tick",
+			`"no_timer","message":"tick has no timer but`)
 	})
 }
 
