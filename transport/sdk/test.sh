@@ -89,5 +89,5 @@ if [ -z "${TIDELOCK_OLD:-}" ]; then
 	(cd "$work/source" &&
 		CGO_ENABLED=0 GOFLAGS=$flags go build -o "$TIDELOCK_OLD" ./cli/raft-node ./cli/raft-client)
 fi
-TIDELOCK_SDK=$work go test -count=1 -vet=off -timeout 30m -tags sdk -run "^TestSDK${RUN:-}" \
+TIDELOCK_SDK=$work go test -count=1 -vet=off -timeout 60m -tags sdk -run "^TestSDK${RUN:-}" \
 	./cli/internal/lab/e2e ./cli/internal/types

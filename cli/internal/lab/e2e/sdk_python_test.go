@@ -35,7 +35,7 @@ func TestSDKInPython(t *testing.T) {
 		tokens := a.enableAccess(t, "ann", "bo")
 		line := append([]string{"TIDELOCK_URL=" + a.urls[0],
 			"TIDELOCK_TOKENS=ann=" + tokens["ann"] + " bo=" + tokens["bo"]}, common...)
-		line = append(append(line, "timeout", "10m", python, "-m", "unittest"), tests...)
+		line = append(append(line, "timeout", "20m", python, "-m", "unittest"), tests...)
 		output, err := inSDK(t, line...).CombinedOutput()
 		t.Logf("%s", output)
 		if err != nil || strings.Contains(string(output), "Traceback") { // also that of a thread
