@@ -11,8 +11,13 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
-	"github.com/tidelock-raft/tidelock/core"
 )
+
+// target has the arguments of rate.py and rate.ts that lead to a cluster of Tidelock.
+type target struct {
+	url, machine string
+	tokensPath   string // empty without access control
+}
 
 // bench has the two systems of a table, and the text of their figures.
 type bench struct {
@@ -21,7 +26,9 @@ type bench struct {
 	relay     *relay // nil: connections are direct
 	nodeFlags []string
 
-	cluster  *testcluster.Cluster
+	issuer   *issuer
+	site     *site
+	targets  map[string]target // by driver; the other drivers call postgres
 	postgres postgres
 
 	versions, text string
@@ -65,16 +72,20 @@ func (b *bench) withServers(
 			return err
 		}
 	}
+	if b.issuer, err = startIssuer(); err != nil {
+		return err
+	}
+	defer b.issuer.Close()
+	if b.site, err = newSite(ctx, o); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, b.site.stop()) }()
 	b.postgres = postgres{}
 	defer b.postgres.stop()
-	if err := b.postgres.start(ctx, o, b.route); err != nil {
+	if err := b.postgres.start(ctx, o, b.relay, b.site.path("certs")); err != nil {
 		return err
 	}
-	if b.cluster, err = startNodes(ctx, o, b.project, tableMiB, b.route, b.nodeFlags...); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, b.cluster.Close()) }()
-	for _, step := range slices.Insert(measurements, 0, b.fill, b.checkDurability) {
+	for _, step := range slices.Insert(measurements, 0, b.startSite, b.checkDurability) {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -82,23 +93,27 @@ func (b *bench) withServers(
 	return b.checkDurability(ctx)
 }
 
-// route is the route to every server of both systems.
-func (b *bench) route(address string) (string, error) {
-	if b.relay == nil {
-		return direct(address)
+// startSite starts Tidelock's nodes, and opens the accounts.
+func (b *bench) startSite(ctx context.Context) error {
+	if err := b.site.start(ctx, b.relay, b.issuer.URL, b.nodeFlags); err != nil {
+		return err
 	}
-	return b.relay.front(address)
-}
-
-// fill opens Tidelock's accounts.
-func (b *bench) fill(ctx context.Context) error {
-	for first := 1; first <= accounts; first += fillStep {
-		args := fmt.Sprintf("[%d,%d]", first, fillStep)
-		if _, err := ask(ctx, b.cluster.Members()[0], "commands/fill", args); err != nil {
+	token, err := b.site.open(ctx, b.project.script())
+	if err != nil {
+		return err
+	}
+	b.targets = map[string]target{}
+	for driver, tokens := range map[string][]string{oneToken: {token}, manyJWTs: b.issuer.tokens} {
+		path := b.site.path(driver + ".tokens")
+		if err := os.WriteFile(path, []byte(strings.Join(tokens, "\n")), 0o600); err != nil {
 			return err
 		}
+		b.targets[driver] = target{fmt.Sprint("https://", siteName, ":", clientPort), machine, path}
 	}
-	return nil
+	for first := 1; first <= accounts && err == nil; first += fillStep {
+		err = b.site.runAll(ctx, fmt.Sprintf("call fill %d %d --on-machine %s", first, fillStep, machine))
+	}
+	return err
 }
 
 // checkDurability returns an error unless each system has three replicas, and waits for two.
@@ -108,17 +123,7 @@ func (b *bench) checkDurability(ctx context.Context) error {
 			return fmt.Errorf("unset %s: the nodes must have default flags", name)
 		}
 	}
-	status, err := b.cluster.Agree(ctx)
-	if err != nil {
-		return err
-	}
-	voters := slices.DeleteFunc(status.Members, func(m core.MemberStatus) bool {
-		return m.Role != "voter"
-	})
-	if len(voters) != nodes {
-		return fmt.Errorf("the cluster has %d voters, want %d", len(voters), nodes)
-	}
-	return b.postgres.checkDurability(ctx)
+	return errors.Join(b.site.checkDurability(ctx), b.postgres.checkDurability(ctx))
 }
 
 // print prints text, and keeps it for publish.

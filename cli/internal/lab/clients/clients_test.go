@@ -12,18 +12,20 @@ import (
 )
 
 var sample = result{
-	contest: contest{crowd{label: "Node"}, []rival{
+	contest: contest{crowd{label: "Node"}, []string{oneToken, manyJWTs, plain}, []rival{
 		{label: "pg", driver: "pg"}, {label: "joined", driver: "pg-joined"},
 	}},
 	load:   read,
-	ours:   []float64{3300, 2700, 3000},
+	ours:   map[string][]float64{oneToken: {3300, 2700, 3000}, manyJWTs: {1800}, plain: {3600}},
 	theirs: [][]float64{{1000, 1400}, {12_345}},
 }
 
 func TestRowsHaveMediansAndTheirRatio(t *testing.T) {
 	want := "| read | Node | 3,000 ±10% | 1,200 ±17% | 2.50 | pg |\n" +
-		"| read | Node | 3,000 ±10% | 12,345 ±0% | 0.24 | joined |\n"
-	if got := sample.rows(); got != want {
+		"| read | Node | 3,000 ±10% | 12,345 ±0% | 0.24 | joined |\n" +
+		"| read | Node, JWTs of 256 users | 1,800 ±0% | 1,200 ±17% | 1.50 | pg |\n" +
+		"| read | Node | 3,600 ±0% | 1.20 |\n"
+	if got := sample.rows() + sample.plainRow(); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -78,7 +80,7 @@ func TestDefaultLapsTakeUnderSixMinutes(t *testing.T) {
 	}
 	sides := 0
 	for _, c := range contests {
-		sides += 2 + len(c.under(transfer).rivals) + len(c.under(read).rivals)
+		sides += 2*len(c.ways) + len(c.under(transfer).rivals) + len(c.under(read).rivals)
 	}
 	if got := toStart + time.Duration(sides)*(o.warmUp+time.Duration(o.laps)*o.lap); got > limit {
 		t.Errorf("%d sides take %v, want at most %v", sides, got, limit)

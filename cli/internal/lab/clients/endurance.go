@@ -47,7 +47,7 @@ func endure(ctx context.Context, o options) (err error) {
 		return err
 	}
 	e := &endurance{}
-	if e.cluster, err = startNodes(ctx, o, p, enduranceMiB, direct); err != nil {
+	if e.cluster, err = startNodes(ctx, o, p, enduranceMiB); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, e.cluster.Close()) }()

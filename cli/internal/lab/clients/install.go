@@ -47,12 +47,14 @@ func install(ctx context.Context, o options) (project, error) {
 }
 
 // caller returns the command that runs rate or endure. kind is node, threads or asyncio.
-func (p project) caller(ctx context.Context, name, kind string, args ...string) *exec.Cmd {
+func (p project) caller(name, kind string, args ...string) []string {
 	if kind == "node" {
-		return p.command(ctx, append([]string{"node", name + ".js"}, args...)...)
+		return append([]string{"node", name + ".js"}, args...)
 	}
-	return p.command(ctx, append([]string{p.python, name + ".py", kind}, args...)...)
+	return append([]string{p.python, name + ".py", kind}, args...)
 }
+
+func (p project) script() string { return filepath.Join(p.dir, "bank.lua") }
 
 func (p project) command(ctx context.Context, words ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, words[0], words[1:]...)

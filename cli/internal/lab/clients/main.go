@@ -78,7 +78,7 @@ func parse(args []string) (o options, err error) {
 	f.StringVar(&o.docs, "docs", "", "tables: write the figures into this page")
 	f.StringVar(&o.postgres, "postgres", "/usr/lib/postgresql/15/bin", "tables: PostgreSQL's programs")
 	f.IntVar(&o.laps, "laps", 3, "tables: the laps of each side of a row")
-	f.DurationVar(&o.lap, "lap", 3*time.Second, "tables: the measured time of a lap")
+	f.DurationVar(&o.lap, "lap", 2*time.Second, "tables: the measured time of a lap")
 	f.DurationVar(&o.warmUp, "warm-up", 2*time.Second, "tables: the time of a side before its laps")
 	f.IntVar(&o.calls, "calls", 3_000_000, "endurance: the calls of all clients together")
 	_ = f.Parse(args) // exits after an error

@@ -63,9 +63,8 @@ func newPgbench(pg *postgres, p pipeline, load string) (*pgbench, error) {
 func (b *pgbench) lap(ctx context.Context, d time.Duration) (float64, error) {
 	for {
 		scripts := max(1, int(math.Ceil(b.pace*d.Seconds())))
-		text, err := output(b.postgres.command(ctx, append(b.postgres.client("pgbench", 0), "-n",
-			"-M", "prepared", "-f", b.path, "-c", strconv.Itoa(b.connections),
-			"-t", strconv.Itoa(scripts))...))
+		text, err := output(b.postgres.command(ctx, "pgbench", "-n", "-M", "prepared", "-f", b.path,
+			"-c", strconv.Itoa(b.connections), "-t", strconv.Itoa(scripts), b.postgres.url))
 		if err != nil {
 			return 0, err
 		}

@@ -2,11 +2,14 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
@@ -30,27 +33,39 @@ const (
 	maxConnections = 200 // all sides of a contest are connected at once
 )
 
+// admission accepts only connections with TLS and a password.
+const admission = `hostssl all all 127.0.0.0/8 scram-sha-256
+hostssl replication all 127.0.0.0/8 scram-sha-256
+`
+
 // postgres is a primary and two standbys, of which one must sync each commit.
 type postgres struct {
 	programs, dir string
-	ports         []int  // the primary's is the first
-	address       string // of the primary, for drivers and standbys
+	ports         []int // the primary's is the first
+	password      string
+	url           string // of the primary, for drivers and standbys
 	servers       []server
 }
 
-// start starts the servers. The caller calls stop, also after an error.
-func (pg *postgres) start(ctx context.Context, o options, via route) (err error) {
-	pg.programs, pg.dir = o.postgres, filepath.Join(o.dir, "postgres")
+// start starts the servers with the certificates of a directory. If r is not nil, drivers and
+// standbys connect through r. The caller calls stop, also after an error.
+func (pg *postgres) start(ctx context.Context, o options, r *relay, certs string) (err error) {
+	pg.programs, pg.dir, pg.password = o.postgres, filepath.Join(o.dir, "postgres"), rand.Text()
 	if pg.ports, err = testcluster.FreePorts(nodes); err != nil {
 		return err
 	}
-	if pg.address, err = via(fmt.Sprint("127.0.0.1:", pg.ports[0])); err != nil {
+	address := fmt.Sprint("127.0.0.1:", pg.ports[0])
+	if r != nil {
+		if address, err = r.frontAt("127.0.0.1:0", address); err != nil {
+			return err
+		}
+	}
+	pg.url = pg.urlAt(strings.TrimPrefix(address, "127.0.0.1:"))
+	if err := pg.makeDir(ctx, certs); err != nil {
 		return err
 	}
-	if err := pg.makeDir(ctx); err != nil {
-		return err
-	}
-	if err := pg.add(ctx, "initdb", "-A", "trust", "-U", "postgres", "--no-sync"); err != nil {
+	err = pg.add(ctx, "initdb", "-A", "scram-sha-256", "--pwfile", "password", "-U", "postgres", "-N")
+	if err != nil {
 		return err
 	}
 	if err := pg.await(ctx, "select 1", "1"); err != nil {
@@ -60,7 +75,7 @@ func (pg *postgres) start(ctx context.Context, o options, via route) (err error)
 		return err
 	}
 	for range nodes - 1 {
-		if err := pg.add(ctx, append(pg.client("pg_basebackup", 0), "-c", "fast", "-R")...); err != nil {
+		if err := pg.add(ctx, "pg_basebackup", "-d", pg.urlOf(0), "-c", "fast", "-R"); err != nil {
 			return err
 		}
 	}
@@ -103,12 +118,18 @@ func (pg *postgres) stop() {
 	}
 }
 
-// makeDir makes a directory that the user of the servers owns.
-func (pg *postgres) makeDir(ctx context.Context) error {
-	if err := os.Mkdir(pg.dir, 0o700); err != nil || os.Geteuid() != 0 {
+// makeDir makes a directory with the secrets of the servers, which their user owns.
+func (pg *postgres) makeDir(ctx context.Context, certs string) error {
+	if _, err := output(exec.CommandContext(ctx, "cp", "-Rp", certs, pg.dir)); err != nil {
 		return err
 	}
-	_, err := output(exec.CommandContext(ctx, "chown", "postgres", pg.dir))
+	err := errors.Join(os.WriteFile(filepath.Join(pg.dir, "hba.conf"), []byte(admission), 0o600),
+		os.WriteFile(filepath.Join(pg.dir, "password"), []byte(pg.password), 0o600),
+		os.Chmod(pg.dir, 0o711), os.Chmod(filepath.Join(pg.dir, "ca.pem"), 0o644)) // for the callers
+	if err != nil || os.Geteuid() != 0 {
+		return err
+	}
+	_, err = output(exec.CommandContext(ctx, "chown", "-R", "postgres", pg.dir))
 	return err
 }
 
@@ -121,7 +142,8 @@ func (pg *postgres) add(ctx context.Context, words ...string) error {
 	}
 	c := pg.command(context.WithoutCancel(ctx), "postgres", "-D", data, "-p", strconv.Itoa(port),
 		"-h", "127.0.0.1", "-k", "", "-N", strconv.Itoa(maxConnections),
-		"-c", "primary_conninfo=postgresql://postgres@"+pg.address) // the primary ignores it
+		"--hba_file="+pg.dir+"/hba.conf", "--ssl=on", "--ssl_cert_file="+pg.dir+"/node.pem",
+		"--ssl_key_file="+pg.dir+"/node.key", "--primary_conninfo="+pg.url) // only standbys connect
 	s, err := serve(ctx, c, syscall.SIGQUIT, data+".log", port)
 	if err == nil {
 		pg.servers = append(pg.servers, s)
@@ -139,16 +161,19 @@ func (pg *postgres) await(ctx context.Context, query, want string) error {
 
 // sql runs statements on a server, of which the primary is 0.
 func (pg *postgres) sql(ctx context.Context, server int, statements ...string) (string, error) {
-	words := append(pg.client("psql", server), "-XqAt", "-v", "ON_ERROR_STOP=1")
+	words := []string{"psql", "-d", pg.urlOf(server), "-XqAt", "-v", "ON_ERROR_STOP=1"}
 	for _, s := range statements {
 		words = append(words, "-c", s)
 	}
 	return output(pg.command(ctx, words...))
 }
 
-// client returns a program with the flags that connect it to a server.
-func (pg *postgres) client(name string, server int) []string {
-	return []string{name, "-h", "127.0.0.1", "-p", strconv.Itoa(pg.ports[server]), "-U", "postgres"}
+// urlOf returns the URL of a server, without a relay.
+func (pg *postgres) urlOf(server int) string { return pg.urlAt(strconv.Itoa(pg.ports[server])) }
+
+func (pg *postgres) urlAt(port string) string {
+	return fmt.Sprintf("postgresql://postgres:%s@localhost:%s/postgres?sslmode=verify-full"+
+		"&sslrootcert=%s/ca.pem", pg.password, port, pg.dir)
 }
 
 // command returns a command for one of PostgreSQL's programs, which refuse to run as root.
@@ -159,6 +184,6 @@ func (pg *postgres) command(ctx context.Context, words ...string) *exec.Cmd {
 			words...)
 	}
 	c := exec.CommandContext(ctx, words[0], words[1:]...)
-	c.Dir = pg.dir
+	c.Dir, c.Env = pg.dir, append(c.Environ(), "HOME="+pg.dir) // libpq looks for certificates there
 	return c
 }

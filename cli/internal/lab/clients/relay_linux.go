@@ -81,9 +81,9 @@ func raisePriority() error {
 	return err
 }
 
-// front returns a new address whose connections lead to target.
-func (r *relay) front(target string) (string, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+// frontAt listens on an address for connections that lead to target, and returns that address.
+func (r *relay) frontAt(address, target string) (string, error) {
+	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return "", err
 	}

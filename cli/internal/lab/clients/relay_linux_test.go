@@ -23,7 +23,7 @@ func TestRelayDelaysBothWaysAndLosesNothing(t *testing.T) {
 	r, err := startRelay(delay)
 	check(err)
 	defer func() { check(r.close()) }()
-	address, err := r.front(server.Addr().String())
+	address, err := r.frontAt("127.0.0.1:0", server.Addr().String())
 	check(err)
 	near, err := net.Dial("tcp", address)
 	check(err)

@@ -15,7 +15,7 @@ func startRelay(time.Duration) (*relay, error) { return nil, errNoRelay }
 
 func raisePriority() error { return errNoRelay }
 
-func (*relay) front(string) (string, error) { return "", errNoRelay }
-func (*relay) setDelay(time.Duration)       {}
-func (*relay) takeHeld() holding            { return holding{} }
-func (*relay) close() error                 { return errNoRelay }
+func (*relay) frontAt(string, string) (string, error) { return "", errNoRelay }
+func (*relay) setDelay(time.Duration)                 {}
+func (*relay) takeHeld() holding                      { return holding{} }
+func (*relay) close() error                           { return errNoRelay }

@@ -14,9 +14,9 @@ const tableSection, workersSection testcluster.Section = "clients", "workers"
 const tableHead = `
 | side | servers | a write is answered when | a read is answered by |
 |---|---|---|---|
-| Tidelock | three voters of 1 GiB, with default flags | two of the three have synced it ` +
-	`| the leader, once a majority has confirmed that it leads |
-| PostgreSQL | a primary and two standbys, with ` + "`fsync` and `synchronous_commit` on, and " +
+| Tidelock | three voters of 1 GiB with discovery, TLS, access control and a named machine ` +
+	`| two of the three have synced it | the leader, once a majority has confirmed that it leads |
+| PostgreSQL | a primary and two standbys with TLS, passwords and ` +
 	"`synchronous_standby_names = '" + quorum + "'`" + ` | the primary and one standby have ` +
 	`synced it | the primary alone |
 
@@ -24,6 +24,13 @@ Calls a second ± half the range of the runs:
 
 | load | callers | Tidelock | PostgreSQL | ratio | PostgreSQL through |
 |---|---|---|---|---|---|
+`
+
+const plainHead = `
+The plain set-up has fixed ids, the default machine, and neither TLS nor access control:
+
+| load | callers | plain set-up | ratio to the figure above |
+|---|---|---|---|
 `
 
 const workersHead = `
@@ -62,17 +69,35 @@ func (r workersResult) row() string {
 type result struct {
 	contest
 	load   string
-	ours   []float64
-	theirs [][]float64 // for each rival
+	ours   map[string][]float64 // for each way
+	theirs [][]float64          // for each rival
 }
 
-// rows returns a row of the table for each rival.
+// rows returns a row of the table for each rival. JWTs are compared with the first rival only.
 func (r result) rows() (text string) {
-	for i, rival := range r.rivals {
-		text += fmt.Sprintf("| %s | %s | %s | %s | %.2f | %s |\n", r.load, r.label, figure(r.ours),
-			figure(r.theirs[i]), median(r.ours)/median(r.theirs[i]), rival.label)
+	for i := range r.rivals {
+		text += r.row(r.label, r.ours[oneToken], i)
+	}
+	if laps, ok := r.ours[manyJWTs]; ok {
+		text += r.row(fmt.Sprintf("%s, JWTs of %d users", r.label, endUsers), laps, 0)
 	}
 	return text
+}
+
+func (r result) row(label string, ours []float64, rival int) string {
+	theirs := r.theirs[rival]
+	return fmt.Sprintf("| %s | %s | %s | %s | %.2f | %s |\n", r.load, label, figure(ours),
+		figure(theirs), median(ours)/median(theirs), r.rivals[rival].label)
+}
+
+// plainRow returns the row of the plain set-up, if the contest has one.
+func (r result) plainRow() string {
+	laps, ok := r.ours[plain]
+	if !ok {
+		return ""
+	}
+	return fmt.Sprintf("| %s | %s | %s | %.2f |\n", r.load, r.label, figure(laps),
+		median(laps)/median(r.ours[oneToken]))
 }
 
 func figure(laps []float64) string {

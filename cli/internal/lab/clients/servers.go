@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -21,23 +20,12 @@ import (
 
 const nodes = 3
 
-// route returns the address by which clients and other servers reach the address of a server.
-type route func(address string) (string, error)
-
-func direct(address string) (string, error) { return address, nil }
-
-// startNodes starts a cluster whose nodes each have some MiB of memory.
-func startNodes(
-	ctx context.Context, o options, p project, mib int, via route, flags ...string,
-) (*testcluster.Cluster, error) {
+// startNodes starts a cluster in the plain set-up: fixed ids, no TLS and no access control. Each
+// node has some MiB of memory.
+func startNodes(ctx context.Context, o options, p project, mib int) (*testcluster.Cluster, error) {
 	places, err := testcluster.Ports(o.dir, nodes)
 	if err != nil {
 		return nil, err
-	}
-	for i := range places {
-		if places[i].Addr, err = via(places[i].Listen); err != nil {
-			return nil, err
-		}
 	}
 	c, err := testcluster.New(places, client.Config{})
 	if err != nil {
@@ -46,8 +34,8 @@ func startNodes(
 	limited := fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, mib<<10)
 	for range places {
 		err = errors.Join(err, c.Add("/bin/sh", func(place testcluster.Place) []string {
-			return slices.Concat([]string{"-c", limited, o.program, "node", "--script",
-				filepath.Join(p.dir, "bank.lua")}, place.Flags("--peers", places), flags)
+			return append([]string{"-c", limited, o.program, "node", "--script", p.script()},
+				place.Flags("--peers", places)...)
 		}).Start())
 	}
 	if err == nil {

@@ -1,23 +1,31 @@
 package main
 
-// The table compares three nodes of 1 GiB with three servers of PostgreSQL. Both have the same
-// accounts, and a majority syncs each write. A side is a process that calls the leader or the
-// primary from a number of callers, each of which waits for its answer. The sides of a contest are
-// warmed, and then take turns at laps. The one that begins rotates.
+// The table compares the three nodes of a site with three servers of PostgreSQL. Both have TLS,
+// credentials and the same accounts, and a majority syncs each write. A side is a process with a
+// number of callers, each of which waits for its answer. The sides of a contest are warmed, and
+// then take turns at laps. The one that begins rotates.
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 const (
-	tableMiB = 1024
 	accounts = 100_000
-	fillStep = 1000 // accounts in one command
+	fillStep = 10_000 // accounts in one command
 
 	transfer, read, leaseRead = "transfer", "read", "lease" // the loads
+
+	// The ways to call Tidelock, which stand where PostgreSQL's sides have a driver.
+	oneToken = "token" // the site, as one user
+	manyJWTs = "jwts"  // the site, with the JWT of a random end user for each call
+	plain    = "plain" // the leader of other nodes, in the plain set-up
 )
 
 // crowd is a process with concurrent callers.
@@ -29,7 +37,8 @@ type crowd struct {
 // contest compares a crowd that calls Tidelock with ways to call PostgreSQL.
 type contest struct {
 	crowd
-	rivals []rival // the first is the plain use of a driver
+	ways   []string // to call Tidelock; the first is oneToken
+	rivals []rival  // the first is the plain use of a driver
 }
 
 // rival is a way to call PostgreSQL: from the same crowd through a driver, or else with pgbench.
@@ -41,7 +50,7 @@ type rival struct {
 }
 
 var contests = []contest{
-	{crowd{"Node, 64 callers", "node", 64}, []rival{
+	{crowd{"Node, 64 callers", "node", 64}, []string{oneToken, manyJWTs, plain}, []rival{
 		{label: "pg", driver: "pg"},
 		{label: "pg, batched manually", driver: "pg-joined"},
 		{"pgbench, 32 connections", "", pipeline{32, 1, false}, transfer},
@@ -50,12 +59,14 @@ var contests = []contest{
 		{"pgbench, 16 connections", "", pipeline{16, 1, false}, read},
 		{"pgbench, 2 pipelines of 64", "", pipeline{2, 64, false}, read},
 	}},
-	{crowd{"Node, 1 caller", "node", 1}, []rival{{label: "pg", driver: "pg"}}},
-	{crowd{"Python, `asyncio` with 64 tasks", "asyncio", 64},
+	{crowd{"Node, 1 caller", "node", 1}, []string{oneToken, plain},
+		[]rival{{label: "pg", driver: "pg"}}},
+	{crowd{"Python, `asyncio` with 64 tasks", "asyncio", 64}, []string{oneToken, manyJWTs},
 		[]rival{{label: "asyncpg", driver: "asyncpg"}}},
-	{crowd{"Python, 16 threads", "threads", 16},
+	{crowd{"Python, 16 threads", "threads", 16}, []string{oneToken},
 		[]rival{{label: "psycopg2", driver: "psycopg2"}}},
-	{crowd{"Python, 1 caller", "threads", 1}, []rival{{label: "psycopg2", driver: "psycopg2"}}},
+	{crowd{"Python, 1 caller", "threads", 1}, []string{oneToken},
+		[]rival{{label: "psycopg2", driver: "psycopg2"}}},
 }
 
 // under returns the contest without the rivals of other loads.
@@ -96,8 +107,19 @@ func measureTable(ctx context.Context, o options) error {
 }
 
 // table runs all contests, and prints their rows as they are measured.
-func (b *bench) table(ctx context.Context) error {
+func (b *bench) table(ctx context.Context) (err error) {
+	o := b.options
+	o.dir = b.site.dir
+	plainNodes, err := startNodes(ctx, o, b.project, testcluster.NodeGiB<<10)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, plainNodes.Close()) }()
+	if b.targets[plain], err = fillPlain(ctx, plainNodes); err != nil {
+		return err
+	}
 	b.print(tableHead)
+	gains := plainHead
 	for _, load := range []string{transfer, read} {
 		for _, c := range contests {
 			r, err := b.run(ctx, c.under(load), load)
@@ -105,48 +127,71 @@ func (b *bench) table(ctx context.Context) error {
 				return fmt.Errorf("%s, %s: %w", load, c.label, err)
 			}
 			b.print(r.rows())
+			gains += r.plainRow()
 		}
 	}
+	b.print(gains)
 	return nil
+}
+
+// fillPlain opens the accounts of the plain set-up, and returns its leader.
+func fillPlain(ctx context.Context, c *testcluster.Cluster) (target, error) {
+	leader, err := c.AwaitLeader(ctx)
+	if err != nil {
+		return target{}, err
+	}
+	for first := 1; first <= accounts && err == nil; first += fillStep {
+		_, err = ask(ctx, leader, "commands/fill", fmt.Sprintf("[%d,%d]", first, fillStep))
+	}
+	return target{url: "http://" + leader.API, machine: core.DefaultMachine}, err
 }
 
 // run measures one contest.
 func (b *bench) run(ctx context.Context, c contest, load string) (result, error) {
-	leader, err := b.cluster.AwaitLeader(ctx)
-	if err != nil {
-		return result{}, err
-	}
-	ours, err := b.startRater(ctx, c.crowd, "tidelock", leader.API, load)
-	if err != nil {
-		return result{}, err
-	}
-	defer ours.stop()
-	sides := []side{ours}
-	for _, r := range c.rivals {
-		var theirs side
-		if r.driver == "" {
-			theirs, err = newPgbench(&b.postgres, r.pipeline, load)
-		} else {
-			theirs, err = b.startRater(ctx, c.crowd, r.driver, b.postgres.address, load)
-		}
+	var sides team
+	defer func() { sides.stop() }()
+	for _, way := range c.ways {
+		ours, err := b.startRater(ctx, c.crowd, way, load)
 		if err != nil {
 			return result{}, err
 		}
-		defer theirs.stop()
+		sides = append(sides, ours)
+	}
+	for _, r := range c.rivals {
+		theirs, err := b.startRival(ctx, c.crowd, r, load)
+		if err != nil {
+			return result{}, err
+		}
 		sides = append(sides, theirs)
 	}
 	rates, err := takeTurns(ctx, sides, b.options)
 	if err != nil {
 		return result{}, err
 	}
-	return result{c, load, rates[0], rates[1:]}, nil
+	ours := map[string][]float64{}
+	for i, way := range c.ways {
+		ours[way] = rates[i]
+	}
+	return result{c, load, ours, rates[len(c.ways):]}, nil
 }
 
-func (b *bench) startRater(
-	ctx context.Context, c crowd, driver, address, load string,
-) (side, error) {
-	p, err := startChild(driver, b.project.caller(ctx, "rate", c.kind, driver, address, load,
-		fmt.Sprint(c.callers), fmt.Sprint(accounts)))
+func (b *bench) startRival(ctx context.Context, c crowd, r rival, load string) (side, error) {
+	if r.driver == "" {
+		return newPgbench(&b.postgres, r.pipeline, load)
+	}
+	return b.startRater(ctx, c, r.driver, load)
+}
+
+func (b *bench) startRater(ctx context.Context, c crowd, driver, load string) (side, error) {
+	program, t := driver, target{url: b.postgres.url}
+	if ours, ok := b.targets[driver]; ok {
+		program, t = "tidelock", ours
+	}
+	command := b.project.command(ctx, b.site.withName(b.project.caller("rate", c.kind, program, t.url,
+		load, fmt.Sprint(c.callers), fmt.Sprint(accounts), t.machine, t.tokensPath))...)
+	ca := b.site.path("certs/ca.pem")
+	command.Env = append(command.Env, "SSL_CERT_FILE="+ca, "NODE_EXTRA_CA_CERTS="+ca)
+	p, err := startChild(driver, command)
 	return rater{p}, err
 }
 

@@ -1,15 +1,14 @@
 package main
 
 // The table of workers has the systems and the laps of table.go. A side is a number of Python
-// processes with one caller each. Tidelock's clients have the URLs of all nodes, the leader's last.
-// The second half has new servers, which clients and other servers reach only through one relay.
+// processes with one caller each. The second half has new servers, which clients and other servers
+// reach only through one relay.
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"sync"
 	"time"
 )
@@ -116,7 +115,7 @@ func (b *bench) runWorkers(
 ) (r workersResult, err error) {
 	r.load, r.processes = load, processes
 	var sides []side
-	for i, driver := range []string{"tidelock", "psycopg2"} {
+	for i, driver := range []string{oneToken, "psycopg2"} {
 		s, err := b.startTeam(ctx, driver, load, processes)
 		if err != nil {
 			return r, err
@@ -131,18 +130,10 @@ func (b *bench) runWorkers(
 	return r, err
 }
 
-func (b *bench) startTeam(
-	ctx context.Context, driver, load string, processes int,
-) (_ side, err error) {
-	address := b.postgres.address
-	if driver == "tidelock" {
-		if address, err = b.followersFirst(ctx); err != nil {
-			return nil, err
-		}
-	}
+func (b *bench) startTeam(ctx context.Context, driver, load string, processes int) (side, error) {
 	var t team
 	for range processes {
-		member, err := b.startRater(ctx, crowd{kind: "threads", callers: 1}, driver, address, load)
+		member, err := b.startRater(ctx, crowd{kind: "threads", callers: 1}, driver, load)
 		if err != nil {
 			t.stop()
 			return nil, err
@@ -152,26 +143,11 @@ func (b *bench) startTeam(
 	return t, nil
 }
 
-// followersFirst returns the addresses of all nodes for a client, with commas between them.
-func (b *bench) followersFirst(ctx context.Context) (string, error) {
-	leader, err := b.cluster.AwaitLeader(ctx)
-	if err != nil {
-		return "", err
-	}
-	places, addresses := b.cluster.Places(), make([]string, nodes)
-	for i := range addresses {
-		if addresses[i], err = b.route(places[(int(leader.ID)+i)%nodes].API); err != nil {
-			return "", err
-		}
-	}
-	return strings.Join(addresses, ","), nil
-}
-
 // trips prints the table of one-way trips.
 func (b *bench) trips(ctx context.Context) error {
 	var counts []any
 	for _, c := range []struct{ driver, load string }{
-		{"tidelock", transfer}, {"tidelock", read}, {"tidelock", leaseRead},
+		{oneToken, transfer}, {oneToken, read}, {oneToken, leaseRead},
 		{"psycopg2", transfer}, {"psycopg2", read},
 	} {
 		n, err := b.countTrips(ctx, c.driver, c.load)

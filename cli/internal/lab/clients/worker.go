@@ -25,7 +25,8 @@ type tally struct {
 
 // startWorker starts a process that ends with ctx or stop.
 func startWorker(ctx context.Context, p project, c crowd, url string) (*worker, error) {
-	process, err := startChild(c.kind, p.caller(ctx, "endure", c.kind, url, fmt.Sprint(c.callers)))
+	words := p.caller("endure", c.kind, url, fmt.Sprint(c.callers))
+	process, err := startChild(c.kind, p.command(ctx, words...))
 	return &worker{child: process}, err
 }
 

@@ -1,9 +1,10 @@
 """Reads the seconds of a lap from each line, and prints its calls a second.
 
-usage: rate.py threads tidelock|psycopg2 HOST:PORT transfer|read CALLERS ACCOUNTS
-       rate.py asyncio tidelock|asyncpg HOST:PORT transfer|read CALLERS ACCOUNTS
+usage: rate.py threads tidelock|psycopg2 URL transfer|read CALLERS ACCOUNTS MACHINE TOKENS
+       rate.py asyncio tidelock|asyncpg URL transfer|read CALLERS ACCOUNTS MACHINE TOKENS
 
-Tidelock also takes several addresses with commas between them, and the load lease.
+Only Tidelock uses MACHINE, TOKENS and the load lease. TOKENS is empty, or a file with a token on
+each line. If the file has several tokens, each call is made for a random one of their users.
 """
 
 import asyncio
@@ -12,15 +13,18 @@ import random
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Awaitable, Callable, List
+from contextvars import ContextVar
+from pathlib import Path
+from typing import Any, Awaitable, Callable, List, Type
 
 import tidelock
 
-KIND, DRIVER, ADDRESS, LOAD = sys.argv[1:5]
+KIND, DRIVER, URL, LOAD = sys.argv[1:5]
 CALLERS, ACCOUNTS = map(int, sys.argv[5:7])
+MACHINE, TOKENS_PATH = sys.argv[7:9]
 
-DATABASE = f"postgresql://postgres@{ADDRESS}?sslmode=disable"
-URLS = [f"http://{address}" for address in ADDRESS.split(",")]
+TOKENS = Path(TOKENS_PATH).read_text().split() if TOKENS_PATH else []
+USER_TOKEN: ContextVar[str] = ContextVar("user_token")
 IS_READ = LOAD != "transfer"
 SQL = "select n from balances where id = $1" if IS_READ else "select transfer($1, $2, 1)"
 
@@ -38,7 +42,18 @@ def check(result: object) -> None:
         raise ValueError(f"a {LOAD} through {DRIVER} returned {result!r}")
 
 
-def tidelock_caller(client: "tidelock.Client | tidelock.AsyncClient") -> Callable[[], Any]:
+def tidelock_caller(kind: "Type[tidelock.Client] | Type[tidelock.AsyncClient]") -> Callable[[], Any]:
+    if len(TOKENS) < 2:
+        return load_of(kind(URL, machine=MACHINE, token=TOKENS[0] if TOKENS else None))
+    call = load_of(kind(URL, machine=MACHINE, token=USER_TOKEN.get))
+
+    def call_for_user() -> Any:
+        USER_TOKEN.set(random.choice(TOKENS))
+        return call()
+    return call_for_user
+
+
+def load_of(client: "tidelock.Client | tidelock.AsyncClient") -> Callable[[], Any]:
     if LOAD == "lease":
         return lambda: client.query("balance", [account()], read="lease")
     if IS_READ:
@@ -47,7 +62,7 @@ def tidelock_caller(client: "tidelock.Client | tidelock.AsyncClient") -> Callabl
 
 
 def psycopg2_caller() -> Callable[[], object]:
-    connection = importlib.import_module("psycopg2").connect(DATABASE)
+    connection = importlib.import_module("psycopg2").connect(URL)
     connection.autocommit = True
     cursor = connection.cursor()
     cursor.execute(f"prepare load as {SQL}")  # psycopg2 prepares nothing by itself
@@ -60,13 +75,13 @@ def psycopg2_caller() -> Callable[[], object]:
 
 
 async def asyncpg_caller() -> Callable[[], Any]:
-    connection = await importlib.import_module("asyncpg").connect(DATABASE)
+    connection = await importlib.import_module("asyncpg").connect(URL)
     return lambda: connection.fetchval(SQL, *sql_args())  # prepares the statement once
 
 
 def with_threads() -> None:
     if DRIVER == "tidelock":
-        callers = [tidelock_caller(tidelock.Client(URLS))] * CALLERS
+        callers = [tidelock_caller(tidelock.Client)] * CALLERS
     else:
         callers = [psycopg2_caller() for _ in range(CALLERS)]
 
@@ -85,7 +100,7 @@ def with_threads() -> None:
 
 async def with_asyncio() -> None:
     if DRIVER == "tidelock":
-        callers = [tidelock_caller(tidelock.AsyncClient(URLS))] * CALLERS
+        callers = [tidelock_caller(tidelock.AsyncClient)] * CALLERS
     else:
         callers = [await asyncpg_caller() for _ in range(CALLERS)]
 

@@ -1,15 +1,21 @@
 // Reads the seconds of a lap from each line, and prints its calls a second.
 //
-// usage: node rate.js tidelock|pg|pg-joined HOST:PORT transfer|read CALLERS ACCOUNTS
+// usage: node rate.js tidelock|pg|pg-joined URL transfer|read CALLERS ACCOUNTS MACHINE TOKENS
+//
+// Only Tidelock uses MACHINE and TOKENS. TOKENS is empty, or a file with a token on each line. If
+// the file has several tokens, each call is made for a random one of their users.
 
+import { AsyncLocalStorage } from "node:async_hooks";
+import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Client } from "tidelock";
 
 type Caller = () => Promise<unknown>;
 type Statement = (values: unknown[]) => Promise<{ rows: unknown[][] }>;
 
-const [driver, address, load] = process.argv.slice(2);
-const [callerCount, accounts] = process.argv.slice(5).map(Number);
+const [driver, url, load] = process.argv.slice(2);
+const [callerCount, accounts] = process.argv.slice(5, 7).map(Number);
+const [machine, tokensPath] = process.argv.slice(7);
 const isRead = load === "read";
 
 const sql = isRead ? "select n from balances where id = $1" : "select transfer($1, $2, 1)";
@@ -27,14 +33,21 @@ function check(result: unknown): void {
 }
 
 function tidelockCaller(): Caller {
-  const client = new Client(`http://${address}`);
+  const tokens = tokensPath ? readFileSync(tokensPath, "utf8").split("\n") : [];
+  if (tokens.length < 2) return loadOf(new Client(url, { machine, token: tokens[0] }));
+  const user = new AsyncLocalStorage<string>();
+  const call = loadOf(new Client(url, { machine, token: () => user.getStore() ?? null }));
+  return () => user.run(tokens[Math.floor(Math.random() * tokens.length)], call);
+}
+
+function loadOf(client: Client): Caller {
   if (isRead) return () => client.query("balance", [account()]);
   return () => client.call("transfer", [account(), account(), 1]);
 }
 
 // Returns a prepared statement on a connection of its own.
 async function prepare(text: string): Promise<Statement> {
-  const connection = new (require("pg").Client)(`postgresql://postgres@${address}`);
+  const connection = new (require("pg").Client)(url);
   await connection.connect();
   return (values) => connection.query({ name: load, text, values, rowMode: "array" });
 }
