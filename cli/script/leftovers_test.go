@@ -67,7 +67,7 @@ func TestPushRefusesToRepeatAMigrationThatARollbackHasLeft(t *testing.T) {
 				f.must(f.on(target, strings.Fields("rollback --to=1 "+c.flag)...))
 				f.wantRepetition(target, app(c.version, c.second), c.refusal)
 				later := ""
-				if c.second == "" { // no migrate has taken the data over
+				if isLeft := c.first == scales || c.first == recomputes; isLeft && c.refusal == "" {
 					later = "each run changes 'rows' again"
 				}
 				f.wantRepetition(target, app(8, migrate(eachRow)), later)
@@ -148,12 +148,19 @@ func (f tenants) wantDoubt(source, words string) {
 	wantText(f.t, got.Err, stayedMigrated, warnings)
 }
 
-func TestMigrationStaysLeftUntilAKeptScriptHasAMigrate(t *testing.T) {
-	const always = "migrate = function() " + eachRow + " end,"
-	for name, c := range map[string]struct{ second, fourth, refusal string }{
-		"hotfixes":        {"", always, "each run changes 'rows' again"},
-		"guarded by from": {"", scales, ""},
-		"earlier migrate": {"migrate = function() end,", always, ""},
+func TestMigrationStaysLeftUntilAPushHasReportedIt(t *testing.T) {
+	const (
+		always = "migrate = function() " + eachRow + " end,"
+		idle   = "migrate = function(from) if from < 1 then " + eachRow + " end end,"
+		adds   = "migrate = function() rows:set('b', rows:get('b') or 1) end,"
+		again  = "each run changes 'rows' again"
+	)
+	for name, c := range map[string]struct{ second, secondRefusal, fourth, refusal string }{
+		"hotfixes":          {"", "", always, again},
+		"guarded by from":   {"", "", scales, ""},
+		"idle migrate":      {idle, "", always, again},
+		"unrelated migrate": {adds, "", always, again},
+		"reported migrate":  {scales, again, always, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newTenants(t, 0)
@@ -161,10 +168,29 @@ func TestMigrationStaysLeftUntilAKeptScriptHasAMigrate(t *testing.T) {
 			f.must(f.calls("t-1", "put", "a", "5"))
 			f.must(f.on("t-1", "push", script(t, typedApp(2, "integer", always))))
 			f.must(f.on("t-1", "rollback"))
-			f.wantRepetition("t-1", typedApp(2, "integer", c.second), "")
+			f.wantRepetition("t-1", typedApp(2, "integer", c.second), c.secondRefusal)
 			f.wantRepetition("t-1", typedApp(3, "integer", ""), "")
 			f.wantRepetition("t-1", typedApp(4, "integer", c.fourth), c.refusal)
 		})
+	}
+}
+
+func TestPushWarnsOfAConvertThatOverwritesMigratedData(t *testing.T) {
+	const scalesField = "migrate = function() rows:set('a', { n = rows:get('a').n * 100 }) end,"
+	for body, warning := range map[string]string{
+		"if not r.c then r.n, r.c = r.n * 100, true end": "convert.rows of version 3 overwrites values",
+		"r.c = true": "",
+	} {
+		f, convert := newTenants(t, 0), "convert = { rows = function(r) "+body+" return r end },"
+		f.Add(t, "t-1", "", typedApp(1, "any", ""), directory.Ready)
+		f.must(f.calls("t-1", "put", "a", `{"n":5}`))
+		f.must(f.on("t-1", "push", script(t, typedApp(2, "any", scalesField))))
+		f.must(f.on("t-1", "rollback"))
+		f.wantDoubt(typedApp(3, "any", convert), warning)
+		later := f.on("t-1", "push", script(t, typedApp(4, "any",
+			"convert = { rows = function(r) r.n = 1 return r end },")))
+		f.must(later)
+		wantText(t, later.Err, stayedMigrated, 0)
 	}
 }
 

@@ -90,9 +90,9 @@ func (p *past) mayHaveUndo(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// findPushes returns the pushes that were rolled back, unless a function rollback has reversed them
-// or a migrate of at least their version stands. It returns none if the data may have been migrated
-// otherwise: before the log begins, before the machine got its script, or by an undo.
+// findPushes returns the pushes that were rolled back, unless a function rollback has reversed
+// them. It returns none if the data may have been migrated otherwise: before the log begins, before
+// the machine got its script, or by an undo.
 func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ error) {
 	r, m, err := p.open(ctx, p.first)
 	if err != nil {
@@ -128,13 +128,7 @@ func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ err
 	if err != nil || wasMigrated || origin.Version > running.Version {
 		return nil, err
 	}
-	standing := 0
-	for _, one := range all {
-		if one.end == 0 {
-			standing = max(standing, one.version)
-		}
-	}
-	return slices.DeleteFunc(all, func(one push) bool { return one.version <= standing }), nil
+	return slices.DeleteFunc(all, func(one push) bool { return one.end == 0 }), nil
 }
 
 // callsRollback reports whether an entry would call the function rollback of the running script.

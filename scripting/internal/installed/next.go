@@ -3,6 +3,7 @@ package installed
 import (
 	"crypto/sha256"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -162,17 +163,23 @@ func (i *Script) LoadTarget(
 	return next, s, nil
 }
 
-// KeepsMigrateSince reports whether this script, of which s is an interpreter, or one in its
-// history has a migrate and at least a version. One that does not load counts as having none.
-func (i *Script) KeepsMigrateSince(s *script.Script, version int) bool {
-	if i.Version >= version && s.Has(script.Migrate) {
-		return true
-	}
-	return slices.ContainsFunc(i.Previous, func(e Past) bool {
-		if e.Version < version {
-			return false
+// KeptSince returns a new interpreter of this script and of each one in its history that has at
+// least a version, the newest first. With each comes the version that it has replaced, or zero if
+// the history ends there. It leaves out the scripts that do not load.
+func (i *Script) KeptSince(version int) iter.Seq2[*script.Script, int] {
+	return func(yield func(*script.Script, int) bool) {
+		all := append([]Past{i.asPast()}, i.Previous...)
+		for at, e := range all {
+			if e.Version < version {
+				return
+			}
+			from := 0
+			if at+1 < len(all) {
+				from = all[at+1].Version
+			}
+			if _, s, err := e.load(i.readers, i.Open); err == nil && !yield(s, from) {
+				return
+			}
 		}
-		_, earlier, err := e.load(i.readers, i.Open)
-		return err == nil && earlier.Has(script.Migrate)
-	})
+	}
 }

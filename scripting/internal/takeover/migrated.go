@@ -102,6 +102,12 @@ func changesKept(mended, migrated, later map[Row]change) bool {
 	return false
 }
 
+// ChangesScalar reports whether the new form of a row changes or lacks a scalar of the stored form,
+// at any depth.
+func ChangesScalar(stored, converted string) bool {
+	return forms{stored, stored, converted, converted}.changesKeptField()
+}
+
 // change has two stored values of a row. An empty one stands for no row.
 type change struct{ before, after string }
 

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
@@ -21,23 +20,65 @@ import (
 // This file describes what a rollback has left in the data, and a push would take up again.
 
 // repeatedMigration returns a note for each migration that a rollback has left in the data, unless
-// the migrate of next is harmless. Clients refuse the push unless isRepeatable. next is of no use
-// afterwards.
+// the migrate and the convert of next are harmless, or an earlier push has had that note. Clients
+// refuse the push unless isRepeatable. next is of no use afterwards.
 func (v *View) repeatedMigration(next *script.Script) (notes []string, isRepeatable bool) {
 	at := slices.Index(v.v.Names(), stored.MigratedName)
-	if at < 0 || !takeover.Migrates(next, v.s) {
+	if at < 0 || next.Version <= v.s.Version {
 		return nil, false
 	}
-	try := sync.OnceValue(func() harm { return v.tryMigrate(next) })
+	overwritten, h := v.overwrittenByConvert(next), v.tryMigrate(next, v.s.Version)
+	if h.what == "" && overwritten == nil {
+		return nil, false
+	}
 	script.Walk(v.v, at, func(p state.Pair) {
 		left := script.VersionIn(p.Val)
-		if !v.installed.KeepsMigrateSince(v.s, left) && try().what != "" {
-			notes = append(notes, fmt.Sprintf("version %d "+reserved.NoteMigrated+
-				"; migrate of version %d would run on it with from = %d, and %s", left,
-				next.Version, v.s.Version, try().what))
+		cause := fmt.Sprintf("version %d "+reserved.NoteMigrated, left)
+		switch isReported, unseen := v.reportedSince(left, overwritten); {
+		case isReported:
+		case h.what != "":
+			notes = append(notes, fmt.Sprintf("%s; migrate of version %d would run on it with from = %d, "+
+				"and %s", cause, next.Version, v.s.Version, h.what))
+		case len(unseen) > 0:
+			notes = append(notes, fmt.Sprintf("%s; convert.%s of version %d overwrites values"+checkRows,
+				cause, unseen[0], next.Version))
 		}
 	})
-	return notes, notes != nil && try().isRepeatable
+	return notes, notes != nil && (h.what == "" || h.isRepeatable)
+}
+
+// reportedSince reports whether a kept script of at least a version has a migrate that gets the note
+// too, so that its author has decided about the migrated data. An idle or harmless migrate does not
+// count, but one whose argument is no longer known does. unseen has the names of the maps
+// that no such script converts.
+func (v *View) reportedSince(version int, names []string) (isReported bool, unseen []string) {
+	unseen = slices.Clone(names)
+	for s, from := range v.installed.KeptSince(version) {
+		unseen = slices.DeleteFunc(unseen, func(name string) bool {
+			return s.Number(name) >= 0 && s.Collections[s.Number(name)].Converts
+		})
+		if s.Has(script.Migrate) && (from == 0 || v.tryMigrate(s, from).what != "") {
+			return true, nil
+		}
+	}
+	return false, unseen
+}
+
+// overwrittenByConvert returns the maps in whose first rows the convert of next changes a value.
+func (v *View) overwrittenByConvert(next *script.Script) (names []string) {
+	for number, c := range next.Collections {
+		at := slices.Index(v.v.Names(), c.Name)
+		if !c.Converts || at < 0 {
+			continue
+		}
+		if slices.ContainsFunc(v.v.Page(nil, at, "", "", maxProbedRows), func(p state.Pair) bool {
+			converted, f := next.Convert(number, p)
+			return f == nil && takeover.ChangesScalar(p.Val, converted)
+		}) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
 }
 
 // harm is what migrate may do to migrated data.
@@ -46,15 +87,21 @@ type harm struct {
 	isRepeatable bool   // a second run changes nothing
 }
 
-// untried begins the harm of a trial that has no result.
-const untried = "cannot be tried twice: "
+const (
+	untried   = "cannot be tried twice: " // begins the harm of a trial that has no result
+	checkRows = "; check that it leaves the migrated rows alone"
+)
 
-// tryMigrate returns the result of harmOf for a copy of the state.
-func (v *View) tryMigrate(next *script.Script) (h harm) {
+// tryMigrate returns the result of harmOf for a copy of the state, as if a version ran now.
+func (v *View) tryMigrate(next *script.Script, from int) (h harm) {
+	if !next.Has(script.Migrate) || next.Version <= from {
+		return harm{}
+	}
 	old, err := v.installed.NewUnrecorded()
 	if err != nil {
 		return harm{what: untried + err.Error()}
 	}
+	old.Version = from
 	c := v.newCheck(takeover.NewTrial(nil, nil, old, next))
 	next.Watch(c.isAbandoned)
 	hasRoom := c.onCopy(func(space *state.Space, fx *effects.Store) {
@@ -92,7 +139,7 @@ func harmOf(t *takeover.Trial, e *core.Entry, space *state.Space, fx *effects.St
 		}
 	}
 	if lost != "" {
-		lost += "; check that it leaves the migrated rows alone"
+		lost += checkRows
 	}
 	return harm{what: lost, isRepeatable: true}
 }
