@@ -18,7 +18,7 @@ import (
 func forceFlag() cli.Flag {
 	return &cli.BoolFlag{
 		Name: "force", Usage: "let the built-in kv or redis replace another script of that name, " +
-			"and FILE a script of another name on a template or with a pattern",
+			"and FILE a later version or a script of another name on a template or with a pattern",
 	}
 }
 

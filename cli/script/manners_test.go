@@ -80,6 +80,9 @@ func deployCases() []deployCase {
 			want: effect{exit.Refused, 1, "runs app, not other; as it has stored no row, --force"}},
 		{name: "plan of that", prepare: asTemplate, command: "push FILE --plan", source: other,
 			want: effect{exit.Refused, 1, "--force"}},
+		{name: "earlier version on a template", command: push, source: app(1, ""),
+			prepare: func(f tenants) { pushed(f); asTemplate(f) },
+			want:    effect{exit.Refused, 2, "runs version 2, which is newer than 1"}},
 		{name: "forced on a template", prepare: asTemplate, command: "push FILE --force", source: other,
 			want: effect{exit.OK, 2, ""}},
 

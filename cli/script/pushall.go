@@ -74,18 +74,19 @@ func (p *pushing) check(ctx context.Context, c *change, m *fleet.Machine, runnin
 			return err
 		}
 	}
-	if err := p.checkName(ctx, c, m, running); err != nil {
+	if err := p.checkReplacement(ctx, c, m, running); err != nil {
 		return err
 	}
 	return p.checkSkips(ctx, c, m, running)
 }
 
-// checkName refuses to replace a script of another name where that is likely a mistake. The cluster
-// allows it on a machine that has stored no row, which is true of every template.
-func (p *pushing) checkName(
+// checkReplacement refuses a script of another name or an earlier version where that is likely a
+// mistake. The cluster allows both on a machine that has stored no row, as every template is.
+func (p *pushing) checkReplacement(
 	ctx context.Context, c *change, m *fleet.Machine, running answer,
 ) error {
-	if p.forces || running["name"] == p.name {
+	isEarlier := running["name"] == p.name && p.version < running.number("version")
+	if p.forces || running["name"] == p.name && !isEarlier {
 		return nil
 	}
 	what := "the machine"
@@ -96,7 +97,7 @@ func (p *pushing) checkName(
 			return nil
 		case core.IsDenied(err):
 			c.remark("this user may not list the machines, so the push cannot tell whether it gives a " +
-				"template a script of another name")
+				"template a script of another name or an earlier version")
 			return nil
 		case err != nil:
 			return err
@@ -115,11 +116,14 @@ func (p *pushing) checkName(
 	if err != nil && p.name != "" {
 		return p.refused(ctx, c, err)
 	}
-	if err != nil || report["name"] == running["name"] { // only the cluster can load the script
+	runs := fmt.Sprintf("%v, not %v", running["name"], report["name"])
+	if isEarlier {
+		runs = fmt.Sprintf("version %d, which is newer than %d", running.number("version"), p.version)
+	} else if err != nil || report["name"] == running["name"] { // only the cluster can load the script
 		return nil
 	}
-	return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("%s runs %v, not %v; "+
-		"as it has stored no row, --force replaces that script", what, running["name"], report["name"])}}
+	return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("%s runs %s; as it "+
+		"has stored no row, --force replaces that script", what, runs)}}
 }
 
 func (p *pushing) plan(
