@@ -70,9 +70,10 @@ func runOnline(c *cli.Context, env connect.Env, o Options, complete server.Confi
 	}
 	switch {
 	case errors.Is(err, server.ErrClusterExists):
-		return exit.Usagef("%w. If that cluster is a mistake, as after an init, %s; then restore. If "+
-			"it has made scheduled backups, a URL without a file may now select those: check with "+
-			"restore --plan", err, emptyNodes)
+		return exit.Usagef("%w. To restore beside that cluster, give the new nodes a --discover of "+
+			"their own, and remove from it those that have joined. If that cluster is a mistake, as "+
+			"after an init, %s; then restore. If it has made scheduled backups, a URL without a file "+
+			"may now select those: check with restore --plan", err, emptyNodes)
 	case errors.Is(err, context.DeadlineExceeded):
 		return exit.WithCode(err, exit.Unavailable)
 	}
