@@ -25,6 +25,10 @@ type Ends struct {
 	mu      sync.Mutex
 	root    archive.Bucket // nil: the URL was not parsed yet
 	failure error
+
+	locating  sync.Once
+	cluster   Located // what a restore of the cluster would take
+	unlocated error   // or why it would refuse
 }
 
 // Compare completes the comparisons that have a URL.
@@ -55,7 +59,7 @@ func (e *Ends) compare(ctx context.Context, r *diagnose.ArchiveReach) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachTime)
 	defer cancel()
-	err = compareWith(ctx, bucket, r)
+	err = e.compareWith(ctx, bucket, r)
 	isOfStore := ctx.Err() != nil || StoreFailure(err) != nil
 	if err != nil && isOfStore {
 		e.mu.Lock()
@@ -78,7 +82,9 @@ func (e *Ends) open(url string) (archive.Bucket, error) {
 
 // compareWith completes a comparison from the bucket of its machine. A bucket without a backup of
 // the history proves nothing: this host may lack the volume.
-func compareWith(ctx context.Context, bucket archive.Bucket, r *diagnose.ArchiveReach) error {
+func (e *Ends) compareWith(
+	ctx context.Context, bucket archive.Bucket, r *diagnose.ArchiveReach,
+) error {
 	end := &archive.End{Bucket: bucket, History: r.History}
 	if err := archive.ReadEnds(ctx, []*archive.End{end}); err != nil {
 		return err
@@ -92,5 +98,28 @@ func compareWith(ctx context.Context, bucket archive.Bucket, r *diagnose.Archive
 		return err
 	}
 	r.Compare(max(end.Index, meta.Snapshot.Index), max(end.LogTime, meta.Snapshot.Time))
+	if r.Reach == diagnose.ReachFurther {
+		r.File = e.fileUnlessChosen(ctx, r, end.Backup.Name)
+	}
 	return nil
+}
+
+// fileUnlessChosen returns the URL of a backup of the compared machine, or an empty string if a
+// restore from the URL alone would take the history of that backup.
+func (e *Ends) fileUnlessChosen(
+	ctx context.Context, r *diagnose.ArchiveReach, backup string,
+) string {
+	e.locating.Do(func() { e.cluster, e.unlocated = Locate(ctx, r.URL, Want{}) })
+	chosen, err := e.cluster, e.unlocated
+	file := OfFile(chosen.Schedule, backup)
+	if r.Machine != core.DefaultMachine {
+		file = OfMachine(chosen.Schedule, r.Machine+"/"+backup)
+		if err == nil {
+			chosen, err = Locate(ctx, r.URL, Want{Name: r.Machine})
+		}
+	}
+	if err == nil && isOf(chosen.Name, r.History) {
+		return ""
+	}
+	return file
 }

@@ -24,6 +24,9 @@ type ArchiveReach struct {
 	Archived     core.Index `json:"archived,omitzero"`         // the last entry there; zero: unknown
 	ArchivedTime int64      `json:"archived_time_ns,omitzero"` // of that entry
 	Error        string     `json:"error,omitzero"`            // why Archived is unknown
+	// File is the URL of a backup of the survivor's history, if the archive reaches further, and URL
+	// alone would not lead to that history, as after a fork.
+	File string `json:"file,omitzero"`
 
 	Reach string `json:"reach"` // ReachFurther, ReachUnknown or ReachNoFurther
 }
@@ -131,19 +134,20 @@ func RestoreFirst(all []ArchiveReach) []string {
 // stepsBefore returns the steps that come before a recovery, or nil if the archive reaches no
 // further. The cluster is restored only for the sake of the default machine.
 func stepsBefore(all []ArchiveReach) []Step {
-	lagging := machinesIn(withReach(all, ReachFurther))
+	further := withReach(all, ReachFurther)
+	lagging := machinesIn(further)
 	switch {
 	case len(withReach(all, ReachNoFurther)) == len(all):
 		return nil
 	case lagging == nil:
-		return []Step{testArchive(all[0].URL).saying("before a recovery, test the backups, on a host " +
+		return []Step{all[0].test().saying("before a recovery, test the backups, on a host " +
 			"that has their volume; if they have later writes, restore them instead")}
 	case !slices.Contains(lagging, core.DefaultMachine):
-		return []Step{testArchive(all[0].URL), look("raft-client cluster why").saying("restore %s in "+
+		return []Step{further[0].test(), look("raft-client cluster why").saying("restore %s in "+
 			"place of a recovery; once the cluster has a leader, if need be by its own recovery, this "+
 			"prints the steps", machineNames(lagging))}
 	}
-	steps := []Step{testArchive(all[0].URL), do(actStop, "stop all nodes")}
+	steps := []Step{all[0].test(), do(actStop, "stop all nodes")}
 	if ahead := machinesIn(slices.DeleteFunc(slices.Clone(all), func(r ArchiveReach) bool {
 		isLevel := r.Reach == ReachNoFurther && r.Time <= r.ArchivedTime && r.Last <= r.Archived
 		return isLevel || r.Reach == ReachFurther
@@ -152,19 +156,30 @@ func stepsBefore(all []ArchiveReach) []Step {
 			as(actCopyData).saying("save from its survivor each machine that may be ahead of the archive "+
 			"(%s), and restore it from that file in the end", listed(ahead)))
 	}
-	restore := run("tidelock restore %s", all[0].URL).as(actRestore).
+	restore := all[0].withSource(run("tidelock restore")).as(actRestore).
 		saying("restore the archive in place of a recovery, with the node's flags: with --discover on " +
 			"one host, else on each before its node starts, with a new --cluster")
 	return append(steps, do(actSetAside, emptyNodes), restore)
 }
 
-// testArchive returns the step that every restore in place of a recovery begins with.
-func testArchive(url string) Step {
-	s := look("tidelock restore URL --plan")
-	if url != "" {
-		s = look("tidelock restore %s --plan", url)
-	}
+// test returns the step that every restore in place of a recovery begins with.
+func (r ArchiveReach) test() Step {
+	s := r.withSource(look("tidelock restore"))
+	s.Command = append(s.Command, "--plan")
 	return s.saying("test the archive (if this fails, drop nothing, and recover)")
+}
+
+// withSource adds the arguments that lead to the end of the archive to the command of a step.
+func (r ArchiveReach) withSource(s Step) Step {
+	switch {
+	case r.File != "":
+		s.Command = append(s.Command, r.File, "--at", "latest")
+	case r.URL != "":
+		s.Command = append(s.Command, r.URL)
+	default:
+		s.Command, s.Fill = append(s.Command, "URL"), append(s.Fill, "URL")
+	}
+	return s
 }
 
 // LocationOf returns the location of the first node that has scheduled backups. census may be nil.
@@ -215,11 +230,11 @@ func (v *View) adviseToRestoreFirst(f *Finding) {
 	switch {
 	case steps[len(steps)-1].Act == actRestore:
 	case len(further) > 0 && all[0].Machine != core.DefaultMachine:
-		m, url := v.machine(further[0].Machine), further[0].URL
-		command := run("raft-client machine restore %s %s", m.group.Name, url).as(actRestore).
+		m, r := v.machine(further[0].Machine), further[0]
+		command := r.withSource(run("raft-client machine restore %s", m.group.Name)).as(actRestore).
 			saying("restore the archive in place of a recovery")
 		restore.Loses = &Loss{[]string{m.group.Name}, union(m.group.Replicas, m.group.From...)}
-		restore.Steps = append([]Step{testArchive(url)}, newAdviser(v, f).replace(m, command)...)
+		restore.Steps = append([]Step{r.test()}, newAdviser(v, f).replace(m, command)...)
 	default:
 		f.Remedies[at].Steps = append(steps, recovery.Steps...)
 		return

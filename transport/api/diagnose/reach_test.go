@@ -100,6 +100,17 @@ func TestClusterIsRestoredOnlyIfTheDefaultMachineLags(t *testing.T) {
 	}
 }
 
+func TestStepsNameTheHistoryOfAForkedArchive(t *testing.T) {
+	got := strings.Join(RestoreFirst([]ArchiveReach{{
+		Machine: core.DefaultMachine, Location: Location{URL: "file:///b"}, File: "file:///b/1.snap",
+		Reach: ReachFurther,
+	}}), "\n")
+	const restore = "tidelock restore file:///b/1.snap --at latest"
+	if !strings.Contains(got, restore+" --plan\n") || !strings.HasSuffix(got, restore) {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestArchiveMayReachFurtherWhileABackupIsLost(t *testing.T) {
 	lost := &core.BackupStatus{Destination: "file:///b", Lost: "a.snap"}
 	for name, lose := range map[string]func(*hosting){

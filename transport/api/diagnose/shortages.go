@@ -88,8 +88,11 @@ func (a adviser) remediesFor(s shortage) []Remedy {
 		if mayBeLeft && !isSalvaged {
 			a.adviseOnLeftover(s)
 		}
-		restore := run("raft-client machine restore %s FILE", name).as(actRestore).
-			saying("from that backup")
+		restore := run("raft-client machine restore %s FILE", name)
+		if url := LocationOf(a.view.Nodes, a.view.census).URL; url != "" { // a file lacks the log
+			restore = run("raft-client machine restore %s %s", name, url)
+		}
+		restore = restore.as(actRestore).saying("from that backup")
 		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}},
 			append([]Step{a.view.checkBackup()}, a.replace(s.machine, restore)...)...)
 	}

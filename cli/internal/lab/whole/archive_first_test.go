@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/restore"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/plugins/server"
@@ -54,9 +57,7 @@ func TestAdvisedRestoreOfAMachineBringsBackWhatItsSurvivorLacks(t *testing.T) {
 		if !strings.Contains(before, holders) || strings.Contains(before, "--force") {
 			t.Errorf("got %s, want the holders, and the test as the first step", before)
 		}
-		told, _, _ = strings.Cut(told, "cluster recover")
-		command := regexp.MustCompile(`tidelock (.*?)( --endpoints.*)?\n`)
-		steps := command.FindAllStringSubmatch(told, -1)
+		steps := commandsBeforeRecovery(told)
 		if len(steps) != 3 || !strings.HasSuffix(steps[2][1], "--replicas 3") {
 			t.Fatalf("got %s, want a removal, a drop and a restore", told)
 		}
@@ -66,6 +67,64 @@ func TestAdvisedRestoreOfAMachineBringsBackWhatItsSurvivorLacks(t *testing.T) {
 		h.Pass(time.Second)
 		h.wantSum("a", 2)
 	})
+}
+
+// commandsBeforeRecovery returns the commands in a part of a finding, each as its submatch 1.
+func commandsBeforeRecovery(told string) [][]string {
+	told, _, _ = strings.Cut(told, "cluster recover")
+	return regexp.MustCompile(`tidelock (.*?)( --endpoints.*)?\n`).FindAllStringSubmatch(told, -1)
+}
+
+func TestAdvisedRestoreTakesTheArchivedLogOfItsOwnCluster(t *testing.T) {
+	for name, c := range map[string]struct {
+		replicas    int
+		hasStranger bool
+	}{
+		"the only replica is lost":        {1, false},
+		"another cluster has saved there": {3, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			if c.hasStranger {
+				Run(t, Options{Seed: 77, Nodes: 3, Adjust: archivingTo(&dir)},
+					func(_ *testing.T, stranger *Cluster) { stranger.Pass(30 * time.Second) })
+			}
+			withHosting(t, Options{Nodes: 5, Adjust: archivingTo(&dir)}, func(t *testing.T, h hosting) {
+				a, o := h.CreateMachine("a", adder, c.replicas), operator(h)
+				survivors, lost := a.Replicas[:c.replicas/2], a.Replicas[c.replicas/2:]
+				other := h.outside(a)[0]
+				h.add(other, "a", 1)
+				h.Pass(30 * time.Second)
+				for _, id := range survivors {
+					h.Host(id).Stop()
+				}
+				h.Pass(5 * time.Second)
+				h.add(other, "a", 2)
+				h.Pass(3 * time.Second)
+				for _, id := range lost {
+					h.Host(id).Kill()
+				}
+				for _, id := range survivors {
+					h.Host(id).Start()
+				}
+				h.Pass(10 * time.Second)
+
+				_, told, _ := strings.Cut(o.run("12345", "cluster why"), "is lost for good")
+				told, _, _ = strings.Cut(told, "More: ")
+				steps := commandsBeforeRecovery(told)
+				var out strings.Builder
+				s := program.Streams{Out: &out, Err: &out}
+				if program.Run(t.Context(), s, restore.New(s), strings.Fields(steps[0][1])) != exit.OK {
+					t.Fatalf("%s: got %s", steps[0][1], &out)
+				}
+				for _, step := range steps[1:] {
+					o.says("12345", step[1], "OK")
+				}
+				h.Pass(time.Second)
+				h.wantSum("a", 2)
+			})
+		})
+	}
 }
 
 func TestPlansOfStoppedNodesNameTheArchive(t *testing.T) {
