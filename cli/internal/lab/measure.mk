@@ -20,6 +20,9 @@ table: ## logic, sessions, HTTP and Redis beside other systems; needs h2load, Re
 tarantool: ## a shop beside Tarantool; needs h2load, tarantool: FLAGS=
 	$(COMPARE) tarantool $(OURS) -docs '$(PAGE)' $(FLAGS)
 
+etcd: ## the loads of etcd's performance page beside etcd, both with TLS and access control: FLAGS=
+	$(COMPARE) etcd $(OURS) -docs '$(PAGE)' $(FLAGS)
+
 clients: $(DIR)/node-pg/usr/share/nodejs/pg ## Python and JavaScript beside PostgreSQL; needs postgresql, python3-psycopg2, python3-asyncpg: FLAGS=
 	NODE_PATH='$(<D)' go run ./cli/internal/lab/clients table $(OURS) -docs '$(PAGE)' $(FLAGS)
 

@@ -5,6 +5,7 @@
 //	compare table      logic, sessions, HTTP and Redis beside their baselines: ten minutes
 //	compare release    two versions of Tidelock in pairs of laps: 15 to 70 minutes, by the noise
 //	compare tarantool  a small application on Tidelock and on Tarantool: two minutes
+//	compare etcd       puts and reads on Tidelock and on etcd, both secured: four minutes
 //	compare rows       memory, longest write and restart of a node with ten million rows
 //	compare recover    failover, restarts and the cost of snapshots: about ten minutes
 //	compare apis       HTTP, gRPC and the gateway beside etcd; TLS and access control
@@ -44,8 +45,8 @@ const (
 )
 
 var errUsage = errors.New(
-	"compare run|table|release|tarantool|rows|recover|apis|routes|budget|shards|lap|node [flags]; " +
-		"-h lists the flags of each")
+	"compare run|table|release|tarantool|etcd|rows|recover|apis|routes|budget|shards|lap|node " +
+		"[flags]; -h lists the flags of each")
 
 func command(words []string) error {
 	if len(words) == 0 {
@@ -65,6 +66,8 @@ func command(words []string) error {
 		return compareRelease(flags, words[1:])
 	case "tarantool":
 		return compareTarantool(flags, words[1:])
+	case "etcd":
+		return compareEtcd(flags, words[1:])
 	case "rows":
 		return compareRows(flags, words[1:])
 	case "recover":
@@ -118,6 +121,7 @@ func runReplica(f *flag.FlagSet, words []string) error {
 	dir := f.String("dir", "", "where data go")
 	election := f.Duration("election", 0, "least time without a leader; the system's default")
 	snapshots := f.Int("snapshots", 0, "entries before one, without being told; the default")
+	certs := f.String("certs", "", "directory of tidelock certs, for etcd; no TLS")
 	if err := f.Parse(words); err != nil {
 		return err
 	}
@@ -127,7 +131,7 @@ func runReplica(f *flag.FlagSet, words []string) error {
 	}
 	return serveNode(s, system.Config{
 		ID: *id, Peers: strings.Split(*peers, ","), Dir: *dir, Election: *election,
-		SnapshotEntries: *snapshots,
+		SnapshotEntries: *snapshots, Certs: *certs,
 	})
 }
 

@@ -46,6 +46,7 @@ type setup struct {
 	Election  time.Duration
 	Snapshots int // entries between snapshots, for systems without a call for it
 	Procs     int
+	Certs     string // see system.Config
 }
 
 // startProcess starts a replica with its data under dir, and waits for its address.
@@ -58,7 +59,7 @@ func startProcess(
 	}
 	p := &process{command: exec.Command(program, "node", "-system", s.Name, "-id", strconv.Itoa(id),
 		"-peers", strings.Join(peers, ","), "-dir", dir, "-election", how.Election.String(),
-		"-snapshots", strconv.Itoa(how.Snapshots))}
+		"-snapshots", strconv.Itoa(how.Snapshots), "-certs", how.Certs)}
 	p.command.Stderr = os.Stderr
 	if how.Procs > 0 {
 		p.command.Env = append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(how.Procs))

@@ -75,6 +75,6 @@ func (l rowsLoad) start(program, dir string, rows int) (runner, func(), error) {
 		d.Close()
 	}
 	return meter(d.pids(), func(lap time.Duration) (float64, error) {
-		return closedLoop(apiClients, lap, func() error { return l.request(c) })
+		return closedLoop(apiClients, lap, func(int) error { return l.request(c) })
 	}), stop, err
 }

@@ -63,7 +63,7 @@ func (s *shop) runner(l shopLoad) runner {
 	load := s.pagesOverHTTP
 	if l.request != nil {
 		load = func(d time.Duration) (float64, error) {
-			return closedLoop(l.clients, d, func() error { return l.request(s) })
+			return closedLoop(l.clients, d, func(int) error { return l.request(s) })
 		}
 	}
 	return func(d time.Duration) (o outcome, err error) {
@@ -109,7 +109,7 @@ func (s *shop) pagesOverHTTP(d time.Duration) (float64, error) {
 }
 
 // closedLoop has each client repeat a request for a time, and returns the requests a second.
-func closedLoop(clients int, d time.Duration, request func() error) (float64, error) {
+func closedLoop(clients int, d time.Duration, request func(client int) error) (float64, error) {
 	var done atomic.Int64
 	var isOver atomic.Bool
 	var all sync.WaitGroup
@@ -118,7 +118,7 @@ func closedLoop(clients int, d time.Duration, request func() error) (float64, er
 	for i := range errs {
 		all.Go(func() { // ends with the time, or its first error
 			for ; errs[i] == nil && !isOver.Load(); done.Add(1) {
-				errs[i] = request()
+				errs[i] = request(i)
 			}
 		})
 	}

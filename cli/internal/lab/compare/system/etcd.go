@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
@@ -50,29 +51,47 @@ func openEtcd(c Config) (Node, error) {
 		config.ElectionMs = uint(c.Election.Milliseconds())
 		config.TickMs = config.ElectionMs / 5 // the minimum that etcd accepts
 	}
+	scheme, connections := "http", etcdConnections
+	if c.Certs != "" {
+		scheme, connections = "https", 0
+		secureEtcd(config, c)
+	}
 	var members []string
 	for i, peer := range c.Peers {
-		members = append(members, fmt.Sprintf("node%d=http://%s", i+1, peer))
+		members = append(members, fmt.Sprintf("node%d=%s://%s", i+1, scheme, peer))
 	}
 	config.InitialCluster = strings.Join(members, ",")
-	peer := url.URL{Scheme: "http", Host: c.Peers[c.ID-1]}
+	peer := url.URL{Scheme: scheme, Host: c.Peers[c.ID-1]}
 	address, err := freeAddress()
 	if err != nil {
 		return nil, err
 	}
-	client := url.URL{Scheme: "http", Host: address}
+	client := url.URL{Scheme: scheme, Host: address}
 	config.ListenPeerUrls, config.AdvertisePeerUrls = []url.URL{peer}, []url.URL{peer}
 	config.ListenClientUrls, config.AdvertiseClientUrls = []url.URL{client}, []url.URL{client}
 	server, err := embed.StartEtcd(config)
 	if err != nil {
 		return nil, err
 	}
-	own, err := newEtcdClient(address, etcdConnections)
+	own, err := newEtcdClient(address, connections)
 	if err != nil {
 		server.Close()
 		return nil, err
 	}
 	return &etcdServer{own, server, address, c.Dir}, nil
+}
+
+// secureEtcd turns on mutual TLS for peers and clients.
+func secureEtcd(config *embed.Config, c Config) {
+	files := filepath.Join(c.Certs, fmt.Sprint("node-", c.ID))
+	config.PeerTLSInfo = transport.TLSInfo{
+		CertFile: files + ".pem", KeyFile: files + ".key",
+		TrustedCAFile: filepath.Join(c.Certs, "ca.pem"), ClientCertAuth: true,
+	}
+	config.ClientTLSInfo = config.PeerTLSInfo
+	// etcd recommends a separate port for HTTP. On a shared port with TLS, gRPC goes through
+	// net/http, which is slower than the server of grpc-go.
+	config.ListenClientHttpUrls = []url.URL{{Scheme: "https", Host: "127.0.0.1:0"}}
 }
 
 // freeAddress returns a free loopback address.

@@ -66,6 +66,10 @@ type Config struct {
 	// SnapshotEntries is the number of entries between snapshots, for systems without a call for it;
 	// zero: the default of the system.
 	SnapshotEntries int
+
+	// Certs is a directory of `tidelock certs`. With it, etcd has TLS on all ports, requires client
+	// certificates, and its Node only serves other processes. The other systems ignore it.
+	Certs string
 }
 
 // System is a compared system.
