@@ -21,6 +21,12 @@ func (n *Node) Commands() func() *core.CommandList {
 	return m.(*session.Machine).Commands
 }
 
+// CheckedFrom is session.Machine.CheckedFrom for core.DefaultGroup, which must be open.
+func (n *Node) CheckedFrom() core.Index {
+	m, _ := n.handler.states.Load(core.DefaultGroup)
+	return m.(*session.Machine).CheckedFrom()
+}
+
 // Lingering is session.Machine.Lingering for the machine of a group.
 func (n *Node) Lingering(g core.GroupID) session.Call {
 	if m, ok := n.handler.states.Load(g); ok {

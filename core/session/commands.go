@@ -34,6 +34,11 @@ func decodeCommands(data []byte) (*core.CommandList, error) {
 // from any goroutine, and the result must not be changed.
 func (m *Machine) Commands() *core.CommandList { return m.commands.Load() }
 
+// CheckedFrom returns the index of the first list if this Machine has applied that entry, and calls
+// before it; else zero. A version with more commands must not replay those calls, because it would
+// run one that was refused. It may be called from any goroutine.
+func (m *Machine) CheckedFrom() core.Index { return core.Index(m.checkedFrom.Load()) }
+
 // setCommands replaces the commands by c, which may be nil.
 func (m *Machine) setCommands(c *core.CommandList) {
 	m.commands.Store(c)
@@ -44,7 +49,7 @@ func (m *Machine) setCommands(c *core.CommandList) {
 }
 
 // applyCommands applies the content of a stamp access.OfCommands. Nothing may be staged.
-func (m *Machine) applyCommands(content []byte) core.Result {
+func (m *Machine) applyCommands(at core.Index, content []byte) core.Result {
 	next, err := decodeCommands(content)
 	if err != nil {
 		return failure(access.CodeInvalid, "the entry has no valid list of commands")
@@ -55,6 +60,9 @@ func (m *Machine) applyCommands(content []byte) core.Result {
 	}
 	if next.Number != number {
 		return failure(access.CodeInvalid, "the list of commands is outdated")
+	}
+	if number == 1 && m.hasUnchecked {
+		m.checkedFrom.Store(uint64(at))
 	}
 	m.setCommands(next)
 	return core.Result{}

@@ -52,6 +52,8 @@ type Machine struct {
 	commands       atomic.Pointer[core.CommandList] // nil: the inner machine gets every call
 	commandsDigest uint64
 	runnable       map[string]bool // the commands of inner, if it lists them
+	hasUnchecked   bool            // inner has got a call without a list
+	checkedFrom    atomic.Uint64   // see CheckedFrom
 
 	lastFailure *core.Failure // of the last command of the last flush, before Escape
 	limitsLarge bool          // inner is a LargeReplier
@@ -185,6 +187,7 @@ func (m *Machine) applyBare(dst []core.Result, e *core.Entry) ([]core.Result, er
 
 // applyPlain applies commands that have neither a session nor a user.
 func (m *Machine) applyPlain(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
+	m.hasUnchecked = true
 	m.running.set(Call{Entries: entries})
 	defer m.running.set(Call{})
 	all, err := m.inner.Apply(dst, entries)

@@ -257,6 +257,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.access.Store(users)
 	m.directory.Store(machines)
 	m.setCommands(commands)
+	m.hasUnchecked = commands == nil // the log may still have the entries before the snapshot
 	m.stand(bound, term)
 	return nil
 }

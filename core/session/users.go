@@ -76,7 +76,7 @@ func (m *Machine) applyStamped(dst []core.Result, e core.Entry) ([]core.Result, 
 		if err := m.flush(dst); err != nil { // earlier calls are judged by the earlier list
 			return dst, err
 		}
-		return append(dst, m.applyCommands(content)), nil
+		return append(dst, m.applyCommands(e.Index, content)), nil
 	case access.OfNothing:
 		m.record(policy, stamp, &e, nil)
 		return append(dst, core.Result{}), nil
@@ -128,6 +128,7 @@ func (m *Machine) applyStaged() (results []core.Result, err error) {
 	if c := m.Commands(); c != nil {
 		results, err = m.applyEnabled(c)
 	} else {
+		m.hasUnchecked = true
 		results, err = m.applyRange(m.results[:0], 0, len(m.staged))
 	}
 	m.users = slices.Delete(m.users, 0, len(m.users))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/node"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/commands"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
@@ -19,7 +20,9 @@ func (p *parts) newEnabler(n *node.Node) (*commands.Enabler, error) {
 	return commands.New(commands.Config{
 		Node: c.ID, Machine: c.Machine.Name, Lister: p.replicas.Default().Contract().CommandLister,
 		Log: c.Log, Service: n, Applied: n.Commands(), Timeout: max(2*c.Election, minCommandsTimeout),
-		Group: func() core.GroupStatus { return p.cluster.Group(core.DefaultGroup) },
+		Group:       func() core.GroupStatus { return p.cluster.Group(core.DefaultGroup) },
+		CheckedFrom: n.CheckedFrom,
+		Compact:     func(i core.Index) { n.Purge(engine.Purge{Group: core.DefaultGroup, Index: i}) },
 		Ask: func(ctx context.Context, id core.NodeID) ([]byte, error) {
 			return p.machines.AskCommands(ctx, id) // which needs the enabler
 		},

@@ -1,6 +1,8 @@
 package servertest
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -25,6 +27,50 @@ func init() {
 		return gomachine.New(gomachine.Spec{Name: "bank", State: 0, Commands: commands})
 	})
 }
+
+// giftsRelease is the version of the machine gifts that the next node starts with: 1 does not list
+// its commands, 2 does, and 3 adds gift.
+var giftsRelease atomic.Int32
+
+func init() {
+	plugins.RegisterMachine("gifts", func(plugins.Env, struct{}) (core.StateMachine, error) {
+		commands := map[string]any{"open": func(*int) {}}
+		if giftsRelease.Load() == 3 {
+			commands["gift"] = func(n *int) int { *n++; return *n }
+		}
+		m, err := gomachine.New(gomachine.Spec{Name: "gifts", State: 0, Commands: commands})
+		if giftsRelease.Load() == 1 {
+			return struct{ core.StateMachine }{m}, err
+		}
+		return m, err
+	})
+}
+
+func TestCallThatWasRefusedBeforeTheFirstListIsNotReplayed(t *testing.T) {
+	giftsRelease.Store(1)
+	c := Start(t, "gifts")
+	if _, err := c.Node(1).Call(t.Context(), "gift"); !errors.Is(err, unknownCommand) {
+		t.Fatalf("got %v, want a refusal", err)
+	}
+	roll := func(release int32, what string, isDone func(core.NodeStatus) bool) {
+		giftsRelease.Store(release)
+		for id := core.NodeID(1); id <= 3; id++ {
+			c.Restart(id)
+		}
+		for id := core.NodeID(1); id <= 3; id++ {
+			c.await(what, func() bool { return isDone(c.Node(id).Status()) })
+		}
+	}
+	roll(2, "compaction", func(s core.NodeStatus) bool { return s.Groups[0].FirstIndex > 1 })
+	roll(3, "new command", func(s core.NodeStatus) bool {
+		return s.Commands != nil && s.Commands.IsEnabled("gift")
+	})
+	if got, err := c.Node(1).Call(t.Context(), "gift"); err != nil || fmt.Sprint(got) != "1" {
+		t.Errorf("got %v and %v, want the first gift", got, err)
+	}
+}
+
+var unknownCommand = &core.Failure{Code: "unknown_command"}
 
 func TestOlderNodeDoesNotDropNamedArguments(t *testing.T) {
 	hasBonus.Store(false)

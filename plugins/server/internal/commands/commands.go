@@ -49,6 +49,9 @@ type Config struct {
 	Group   func() core.GroupStatus  // of core.DefaultGroup
 	Applied func() *core.CommandList // as of the newest applied entry
 
+	CheckedFrom func() core.Index // session.Machine.CheckedFrom
+	Compact     func(core.Index)  // takes a snapshot, and removes the entries up to an index
+
 	// Ask returns the result of Enabler.Report at a member, which may be this node.
 	Ask func(context.Context, core.NodeID) ([]byte, error)
 }
@@ -66,6 +69,7 @@ type Enabler struct {
 	term    core.Term  // the newest in which this node has led
 	backlog core.Index // no entry of an earlier term follows it
 	lacking string     // the commands that were logged as missing
+	dropped core.Index // the last argument of Config.Compact
 }
 
 // New returns an Enabler, or says what is wrong with the commands of the machine.
@@ -91,7 +95,8 @@ func New(c Config) (*Enabler, error) {
 // Report returns what this node tells the leader.
 func (e *Enabler) Report() []byte { return directory.Encode(e.own) }
 
-// Run keeps the list up to date while this node leads, until ctx ends.
+// Run keeps the list up to date while this node leads, and the log free of unchecked calls, until
+// ctx ends.
 func (e *Enabler) Run(ctx context.Context) {
 	if !e.own.IsListed {
 		return
@@ -100,6 +105,7 @@ func (e *Enabler) Run(ctx context.Context) {
 	defer ticker.Stop()
 	for {
 		e.warnOfLacking()
+		e.dropUnchecked()
 		if g := e.config.Group(); e.isDue(g) && e.update(ctx, g.Members) {
 			e.settled.Store(uint64(g.Term))
 		}
@@ -108,6 +114,15 @@ func (e *Enabler) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// dropUnchecked removes the calls before the first list from the log of this node. A later binary
+// would otherwise replay them, and run one that was refused.
+func (e *Enabler) dropUnchecked() {
+	if first := e.config.CheckedFrom(); first > e.dropped {
+		e.config.Compact(first)
+		e.dropped = first
 	}
 }
 
