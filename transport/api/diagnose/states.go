@@ -32,7 +32,8 @@ func quarantined(v *View, r *Replica) *Finding {
 		cmp.Or(strings.Join(q.Collections, ", "), "not known"))
 	newAdviser(v, &f).adviseToResync(nil, r)
 	f.adviseIf(persists(), do(actFixHost, "test the memory of its host; if the cluster runs a "+
-		"machine in Go, check that with tidelock plugins verify --calls").at(r.ID))
+		"machine in Go, give all nodes the same build, and check it with tidelock plugins "+
+		"verify --calls").at(r.ID))
 	return &f
 }
 
