@@ -137,12 +137,12 @@ func (f tenants) wantDoubt(source, words string) {
 	if words != "" {
 		warnings, want = 1, exit.Refused
 	}
-	got := f.on("t-1", "push", file, "--strict")
+	got := f.on("t-1", "push", file, "--strict", "--wait")
 	if got.Code != want || !strings.Contains(got.Err, words) {
 		f.t.Fatalf("with --strict: got %+v, want the exit code %d and %q", got, want, words)
 	}
 	if want != exit.OK {
-		got = f.on("t-1", "push", file)
+		got = f.on("t-1", "push", file, "--wait")
 		f.must(got)
 	}
 	wantText(f.t, got.Err, stayedMigrated, warnings)

@@ -47,10 +47,10 @@ func (v *View) repeatedMigration(next *script.Script) (notes []string, isRepeata
 	return notes, notes != nil && (h.what == "" || h.isRepeatable)
 }
 
-// reportedSince reports whether a kept script of at least a version has a migrate that gets the note
-// too, so that its author has decided about the migrated data. An idle or harmless migrate does not
-// count, but one whose argument is no longer known does. unseen has the names of the maps
-// that no such script converts.
+// reportedSince reports whether a kept script of at least a version has a migrate that gets the
+// note too, so that its author has decided about the migrated data. An idle or harmless migrate
+// does not count, but one whose argument is no longer known does. unseen has the names of the maps
+// that no kept script of at least that version converts.
 func (v *View) reportedSince(version int, names []string) (isReported bool, unseen []string) {
 	unseen = slices.Clone(names)
 	for s, from := range v.installed.KeptSince(version) {
