@@ -137,12 +137,12 @@ func (f tenants) wantDoubt(source, words string) {
 	if words != "" {
 		warnings, want = 1, exit.Refused
 	}
-	got := f.on("t-1", "push", file, "--strict", "--wait")
+	got := f.on("t-1", "push", file, "--strict")
 	if got.Code != want || !strings.Contains(got.Err, words) {
 		f.t.Fatalf("with --strict: got %+v, want the exit code %d and %q", got, want, words)
 	}
 	if want != exit.OK {
-		got = f.on("t-1", "push", file, "--wait")
+		got = f.on("t-1", "push", file)
 		f.must(got)
 	}
 	wantText(f.t, got.Err, stayedMigrated, warnings)
@@ -187,6 +187,9 @@ func TestPushWarnsOfAConvertThatOverwritesMigratedData(t *testing.T) {
 		f.must(f.on("t-1", "push", script(t, typedApp(2, "any", scalesField))))
 		f.must(f.on("t-1", "rollback"))
 		f.wantDoubt(typedApp(3, "any", convert), warning)
+		for f.Machine("t-1").IsWorking() {
+			f.check(f.Call("t-1", "@fire"))
+		}
 		later := f.on("t-1", "push", script(t, typedApp(4, "any",
 			"convert = { rows = function(r) r.n = 1 return r end },")))
 		f.must(later)
