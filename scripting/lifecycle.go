@@ -124,6 +124,22 @@ func (m *Machine) rollback(e *core.Entry, a *requests.Arguments) (core.Result, e
 	return r, err
 }
 
+func recordsMigrations(m *Machine) bool { return m.level >= core.LevelLeftMigrations }
+
+// accept executes names.Accept.
+func (m *Machine) accept(_ *core.Entry, a *requests.Arguments) (core.Result, error) {
+	from, running := a.Hash(), m.installed.Load()
+	failure := a.End()
+	if failure == nil {
+		failure = running.CheckRunning(from)
+	}
+	if failure != nil {
+		return core.Result{Failure: failure}, nil
+	}
+	m.state.ForgetMigrated()
+	return requests.Reply(running.Summary()), nil
+}
+
 // callRollback calls the function rollback of s. The caller commits or rolls back.
 func (m *Machine) callRollback(e *core.Entry, s *script.Script, to int) core.Result {
 	s.Group = m.group

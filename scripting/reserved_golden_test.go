@@ -91,6 +91,7 @@ func samplesFor(t *testing.T, running scripting.Source) (all []sample) {
 	add("@rollback", hash)
 	add("@rollback that skips", hash, true)
 	add("@rows", "rows", "", "", 10)
+	add("@accept", hash)
 	add("@seed", make([]byte, 32))
 	add("@seed that is short", "x")
 	add("@stats", "")

@@ -72,6 +72,8 @@ var reservedCalls = map[string]reservedRow{
 		&command{always, (*Machine).rollback, ofAdmin, noteRollback, neverGrows, never}, nil},
 	names.Upgrade: {"script",
 		&command{always, (*Machine).upgrade, ofAdmin, noteVerb, neverGrows, never}, nil},
+	names.Accept: {noSubject,
+		&command{recordsMigrations, (*Machine).accept, ofAdmin, noNote, neverGrows, never}, nil},
 	names.Prepare: {noSubject,
 		&command{fromLanguage7, runPrepare, ofAdmin, noteVerb, bySize, never}, nil},
 	requests.CancelCommand: {noSubject,

@@ -38,6 +38,7 @@ var reservedWords = map[string]func(a arguments) string{
 	reserved.Prepare:  fixed("start of building the indexes for a push or a rollback"),
 	cancelName:        fixed("cancellation of the indexes that were being built"),
 
+	reserved.Accept:    fixed("end of the checks of data that a rollback has left migrated"),
 	reserved.Seed:      fixed("new secret for state.random"),
 	reserved.TimeZones: func(a arguments) string { return "update of time zones to " + a.text(0) },
 	reserved.Announce:  fixed("count of the subscribers of a server"),

@@ -127,6 +127,9 @@ func TestMigrationThatSkipsMigratedRowsIsRepeated(t *testing.T) {
 	f.must(f.calls("t-1", "put", "c", `{"n":9}`)) // without the mark, so the rollback is recorded
 	f.must(f.on("t-1", "rollback"))
 	f.wantDoubt(second, "overwrites n in 'rows'")
+
+	const doubles = "migrate = function() rows:set('a', { n = rows:get('a').n * 2 }) end,"
+	f.wantRepetition("t-1", typedApp(3, "any", doubles), "") // the author has been warned
 }
 
 // wantDoubt installs a source on t-1. If there are words, the push must warn with them, and
@@ -178,7 +181,7 @@ func TestMigrationStaysLeftUntilAPushHasReportedIt(t *testing.T) {
 func TestPushWarnsOfAConvertThatOverwritesMigratedData(t *testing.T) {
 	const scalesField = "migrate = function() rows:set('a', { n = rows:get('a').n * 100 }) end,"
 	for body, warning := range map[string]string{
-		"if not r.c then r.n, r.c = r.n * 100, true end": "convert.rows of version 3 overwrites values",
+		"if not r.c then r.n, r.c = r.n * 100, true end": "overwrites values in 'rows'",
 		"r.c = true": "",
 	} {
 		f, convert := newTenants(t, 0), "convert = { rows = function(r) "+body+" return r end },"
@@ -193,7 +196,9 @@ func TestPushWarnsOfAConvertThatOverwritesMigratedData(t *testing.T) {
 		later := f.on("t-1", "push", script(t, typedApp(4, "any",
 			"convert = { rows = function(r) r.n = 1 return r end },")))
 		f.must(later)
-		wantText(t, later.Err, stayedMigrated, 0)
+		if isWarned := strings.Contains(later.Err, stayedMigrated); isWarned != (warning == "") {
+			t.Errorf("%s: got %s, want the warning once for each rollback", body, later.Err)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package script
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -59,7 +60,7 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 // migration that undos have taken back. It refuses to repeat a migrate that is not repeatable.
 func (c *change) checkRepetition(ctx context.Context, query []byte, losses answer) ([]any, error) {
 	notes, _ := losses["notes"].([]any)
-	if !slices.ContainsFunc(notes, migrated.IsNote) || c.skipsChecks {
+	if c.isOnLeft = slices.ContainsFunc(notes, migrated.IsNote); !c.isOnLeft || c.skipsChecks {
 		return notes, nil
 	}
 	isUndone, err := migrated.IsUndone(ctx, c.options, query)
@@ -81,6 +82,12 @@ func (c *change) checkRepetition(ctx context.Context, query []byte, losses answe
 	}
 	return nil, &core.Failure{Code: scripting.Refused, Message: reason + "; nothing has changed; " +
 		"make migrate skip the rows that are already migrated; if it already does, add --skip-checks"}
+}
+
+// acceptMigrated ends the checks of migrated data, after a push that has passed them.
+func (c *change) acceptMigrated(ctx context.Context) {
+	data, err := migrated.EncodeAccept(sha256.Sum256(c.src.Text))
+	_, _ = c.command(ctx, data, err) // after a failure, as at an earlier feature level, they go on
 }
 
 // warn prints a warning about the data, once.

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
@@ -27,6 +28,7 @@ type pushing struct {
 	// Set by run:
 	outline
 	rollout  *rollout
+	onLeft   *sync.Map // has the names of the machines whose plans have set change.isOnLeft
 	hash     string
 	language uint32                          // of the cluster, so that all machines get the same
 	checked  string                          // see change
@@ -38,6 +40,7 @@ type pushing struct {
 
 // run pushes the source to the machines of o or, with Plan, tries it.
 func (p *pushing) run(ctx context.Context, o PushOptions, r *rollout) error {
+	p.onLeft = new(sync.Map)
 	r.isPlan, r.waits, r.waitLimit = o.Plan, o.Wait, o.waitLimit
 	r.command = "raft-client script push " + quote.Path(o.File)
 	p.rollout, p.hash = r, hashOf(p.src)
@@ -135,6 +138,9 @@ func (p *pushing) plan(
 	c.keepsBuilds = p.rollout.isRepeatable && slices.ContainsFunc(running.list("builds"),
 		func(b answer) bool { return b["target"] == p.hash }) // a push of this source was killed
 	report, err := c.plan(ctx)
+	if c.isOnLeft {
+		p.onLeft.Store(c.options.OnMachine, true)
+	}
 	if err == nil && p.rollout.isPlan {
 		addNotRun(c.options, report, slices.Clone(p.functions))
 	}
@@ -147,6 +153,9 @@ func (p *pushing) plan(
 func (p *pushing) apply(ctx context.Context, c *change) (answer, error) {
 	c.src, c.language = p.src, p.language
 	installed, err := c.push(ctx, func() error { return p.gateByName(ctx, c) })
+	if _, isPlanned := p.onLeft.Load(c.options.OnMachine); err == nil && (isPlanned || c.isOnLeft) {
+		c.acceptMigrated(ctx)
+	}
 	return installed, p.refused(ctx, c, err)
 }
 

@@ -95,5 +95,15 @@ func (st *State) RecordMigrated(version int) {
 	st.records++
 }
 
+// ForgetMigrated empties stored.MigratedName, and commits.
+func (st *State) ForgetMigrated() {
+	space := st.Space
+	if at := slices.Index(space.Names(), stored.MigratedName); at >= 0 {
+		script.Walk(space.Live(), at, func(p state.Pair) { space.Set(at, script.Raw(p.Key), nil) })
+		space.Commit()
+		st.Live = space.Live()
+	}
+}
+
 // RecordCount returns the number of calls of RecordMigrated that have written, in this process.
 func (st *State) RecordCount() int { return st.records }

@@ -3,7 +3,6 @@ package installed
 import (
 	"crypto/sha256"
 	"fmt"
-	"iter"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -161,25 +160,4 @@ func (i *Script) LoadTarget(
 		return nil, nil, script.Failed(Refused, err.Error()).Failure
 	}
 	return next, s, nil
-}
-
-// KeptSince returns a new interpreter of this script and of each one in its history that has at
-// least a version, the newest first. With each comes the version that it has replaced, or zero if
-// the history ends there. It leaves out the scripts that do not load.
-func (i *Script) KeptSince(version int) iter.Seq2[*script.Script, int] {
-	return func(yield func(*script.Script, int) bool) {
-		all := append([]Past{i.asPast()}, i.Previous...)
-		for at, e := range all {
-			if e.Version < version {
-				return
-			}
-			from := 0
-			if at+1 < len(all) {
-				from = all[at+1].Version
-			}
-			if _, s, err := e.load(i.readers, i.Open); err == nil && !yield(s, from) {
-				return
-			}
-		}
-	}
 }

@@ -20,48 +20,31 @@ import (
 // This file describes what a rollback has left in the data, and a push would take up again.
 
 // repeatedMigration returns a note for each migration that a rollback has left in the data, unless
-// the migrate and the convert of next are harmless, or an earlier push has had that note. Clients
-// refuse the push unless isRepeatable. next is of no use afterwards.
+// the migrate and the convert of next are harmless. Clients refuse the push unless isRepeatable.
+// next is of no use afterwards.
 func (v *View) repeatedMigration(next *script.Script) (notes []string, isRepeatable bool) {
 	at := slices.Index(v.v.Names(), stored.MigratedName)
-	if at < 0 || next.Version <= v.s.Version {
+	if at < 0 || v.v.Len(at) == 0 || next.Version <= v.s.Version {
 		return nil, false
 	}
-	overwritten, h := v.overwrittenByConvert(next), v.tryMigrate(next, v.s.Version)
-	if h.what == "" && overwritten == nil {
+	var harms []string
+	if names := v.overwrittenByConvert(next); names != nil {
+		harms = append(harms, fmt.Sprintf("convert of version %d overwrites values in '%s'"+checkRows,
+			next.Version, strings.Join(names, "', '")))
+	}
+	h := v.tryMigrate(next)
+	if h.what != "" {
+		harms = append(harms, fmt.Sprintf("migrate of version %d would run on it with from = %d, and %s",
+			next.Version, v.s.Version, h.what))
+	}
+	if harms == nil {
 		return nil, false
 	}
 	script.Walk(v.v, at, func(p state.Pair) {
-		left := script.VersionIn(p.Val)
-		cause := fmt.Sprintf("version %d "+reserved.NoteMigrated, left)
-		switch isReported, unseen := v.reportedSince(left, overwritten); {
-		case isReported:
-		case h.what != "":
-			notes = append(notes, fmt.Sprintf("%s; migrate of version %d would run on it with from = %d, "+
-				"and %s", cause, next.Version, v.s.Version, h.what))
-		case len(unseen) > 0:
-			notes = append(notes, fmt.Sprintf("%s; convert.%s of version %d overwrites values"+checkRows,
-				cause, unseen[0], next.Version))
-		}
+		notes = append(notes, fmt.Sprintf("version %d "+reserved.NoteMigrated+"; %s",
+			script.VersionIn(p.Val), strings.Join(harms, "; ")))
 	})
-	return notes, notes != nil && (h.what == "" || h.isRepeatable)
-}
-
-// reportedSince reports whether a kept script of at least a version has a migrate that gets the
-// note too, so that its author has decided about the migrated data. An idle or harmless migrate
-// does not count, but one whose argument is no longer known does. unseen has the names of the maps
-// that no kept script of at least that version converts.
-func (v *View) reportedSince(version int, names []string) (isReported bool, unseen []string) {
-	unseen = slices.Clone(names)
-	for s, from := range v.installed.KeptSince(version) {
-		unseen = slices.DeleteFunc(unseen, func(name string) bool {
-			return s.Number(name) >= 0 && s.Collections[s.Number(name)].Converts
-		})
-		if s.Has(script.Migrate) && (from == 0 || v.tryMigrate(s, from).what != "") {
-			return true, nil
-		}
-	}
-	return false, unseen
+	return notes, h.what == "" || h.isRepeatable
 }
 
 // overwrittenByConvert returns the maps in whose first rows the convert of next changes a value.
@@ -92,16 +75,15 @@ const (
 	checkRows = "; check that it leaves the migrated rows alone"
 )
 
-// tryMigrate returns the result of harmOf for a copy of the state, as if a version ran now.
-func (v *View) tryMigrate(next *script.Script, from int) (h harm) {
-	if !next.Has(script.Migrate) || next.Version <= from {
+// tryMigrate returns the result of harmOf for a copy of the state.
+func (v *View) tryMigrate(next *script.Script) (h harm) {
+	if !takeover.Migrates(next, v.s) {
 		return harm{}
 	}
 	old, err := v.installed.NewUnrecorded()
 	if err != nil {
 		return harm{what: untried + err.Error()}
 	}
-	old.Version = from
 	c := v.newCheck(takeover.NewTrial(nil, nil, old, next))
 	next.Watch(c.isAbandoned)
 	hasRoom := c.onCopy(func(space *state.Space, fx *effects.Store) {
