@@ -1,6 +1,7 @@
 package backupurl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -27,8 +28,7 @@ type Ends struct {
 	failure error
 
 	locating  sync.Once
-	cluster   Located // what a restore of the cluster would take
-	unlocated error   // or why it would refuse
+	ambiguity error // why a restore of the whole cluster from the URL would be refused
 }
 
 // Compare completes the comparisons that have a URL.
@@ -99,27 +99,26 @@ func (e *Ends) compareWith(
 	}
 	r.Compare(max(end.Index, meta.Snapshot.Index), max(end.LogTime, meta.Snapshot.Time))
 	if r.Reach == diagnose.ReachFurther {
-		r.File = e.fileUnlessChosen(ctx, r, end.Backup.Name)
+		e.findFile(ctx, r)
 	}
 	return nil
 }
 
-// fileUnlessChosen returns the URL of a backup of the compared machine, or an empty string if a
-// restore from the URL alone would take the history of that backup.
-func (e *Ends) fileUnlessChosen(
-	ctx context.Context, r *diagnose.ArchiveReach, backup string,
-) string {
-	e.locating.Do(func() { e.cluster, e.unlocated = Locate(ctx, r.URL, Want{}) })
-	chosen, err := e.cluster, e.unlocated
-	file := OfFile(chosen.Schedule, backup)
+// findFile sets ArchiveReach.File if a restore from the URL alone would not take the compared
+// history. It sets none if that history has several branches, between which a person must choose.
+func (e *Ends) findFile(ctx context.Context, r *diagnose.ArchiveReach) {
+	w := Want{}
 	if r.Machine != core.DefaultMachine {
-		file = OfMachine(chosen.Schedule, r.Machine+"/"+backup)
-		if err == nil {
-			chosen, err = Locate(ctx, r.URL, Want{Name: r.Machine})
-		}
+		w.Name = r.Machine
 	}
-	if err == nil && isOf(chosen.Name, r.History) {
-		return ""
+	e.locating.Do(func() { _, e.ambiguity = Locate(ctx, r.URL, Want{}) })
+	if l, err := Locate(ctx, r.URL, w); cmp.Or(e.ambiguity, err) == nil && isOf(l.Name, r.History) {
+		return
 	}
-	return file
+	w.History = r.History
+	if l, err := Locate(ctx, r.URL, w); err == nil && w.Name == "" {
+		r.File = OfFile(l.Schedule, l.Name)
+	} else if err == nil {
+		r.File = OfMachine(l.Schedule, w.Name+"/"+l.Name)
+	}
 }

@@ -279,6 +279,18 @@ func (v *View) compareArchive(machines []string) (all []ArchiveReach) {
 	return all
 }
 
+// archiveOf returns the comparison for a machine that has no replica left, so that any entry in the
+// archive reaches further.
+func (v *View) archiveOf(g *directory.Group) ArchiveReach {
+	all := []ArchiveReach{{
+		Machine: g.Name, History: g.History.ID, Time: 1, Location: LocationOf(v.Nodes, v.census),
+	}}
+	if all[0].URL != "" && v.readArchive != nil {
+		v.readArchive(all)
+	}
+	return all[0]
+}
+
 // logsOf returns the comparison for each replica of a machine, also if it has yet to open.
 func (v *View) logsOf(m *machine) (logs []ArchiveReach) {
 	for _, h := range v.census.Nodes {

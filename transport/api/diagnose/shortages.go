@@ -88,13 +88,15 @@ func (a adviser) remediesFor(s shortage) []Remedy {
 		if mayBeLeft && !isSalvaged {
 			a.adviseOnLeftover(s)
 		}
-		restore := run("raft-client machine restore %s FILE", name)
-		if url := LocationOf(a.view.Nodes, a.view.census).URL; url != "" { // a file lacks the log
-			restore = run("raft-client machine restore %s %s", name, url)
+		check, restore := a.view.checkBackup(), run("raft-client machine restore %s FILE", name)
+		if r := a.view.archiveOf(s.group); r.URL != "" { // a file would lack the archived log
+			check = r.test().saying("%s", check.Text)
+			restore = r.withSource(run("raft-client machine restore %s", name))
+			restore.Command = append(restore.Command, "--of", name)
 		}
 		restore = restore.as(actRestore).saying("from that backup")
 		f.adviseLoss(disksLost(lost...), Loss{Machines: []string{name}},
-			append([]Step{a.view.checkBackup()}, a.replace(s.machine, restore)...)...)
+			append([]Step{check}, a.replace(s.machine, restore)...)...)
 	}
 	return f.Remedies
 }

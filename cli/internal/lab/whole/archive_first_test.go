@@ -82,6 +82,7 @@ func TestAdvisedRestoreTakesTheArchivedLogOfItsOwnCluster(t *testing.T) {
 	}{
 		"the only replica is lost":        {1, false},
 		"another cluster has saved there": {3, true},
+		"both":                            {1, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
