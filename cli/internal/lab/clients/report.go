@@ -27,7 +27,8 @@ Calls a second ± half the range of the runs:
 `
 
 const plainHead = `
-The plain set-up has fixed ids, the default machine, and neither TLS nor access control:
+The plain set-up has fixed ids, the default machine, and neither TLS nor access control.
+Its client has only the address of the leader:
 
 | load | callers | plain set-up | ratio to the figure above |
 |---|---|---|---|

@@ -133,7 +133,13 @@ func (s *site) checkDurability(ctx context.Context) error {
 	if err := json.Unmarshal([]byte(text), &answers); err != nil {
 		return err
 	}
+	if len(answers) != nodes {
+		return fmt.Errorf("the name %s leads to %d nodes, want %d", siteName, len(answers), nodes)
+	}
 	for _, answer := range answers {
+		if n := len(answer.Status.Groups); n != 2 {
+			return fmt.Errorf("a node has %d replicas, want those of default and %s", n, machine)
+		}
 		for _, g := range answer.Status.Groups {
 			voters := slices.DeleteFunc(g.Members, func(m core.MemberStatus) bool {
 				return m.Role != "voter"

@@ -42,7 +42,7 @@ def check(result: object) -> None:
         raise ValueError(f"a {LOAD} through {DRIVER} returned {result!r}")
 
 
-def tidelock_caller(kind: "Type[tidelock.Client] | Type[tidelock.AsyncClient]") -> Callable[[], Any]:
+def tidelock_caller(kind: "Type[tidelock.Client | tidelock.AsyncClient]") -> Callable[[], Any]:
     if len(TOKENS) < 2:
         return load_of(kind(URL, machine=MACHINE, token=TOKENS[0] if TOKENS else None))
     call = load_of(kind(URL, machine=MACHINE, token=USER_TOKEN.get))
