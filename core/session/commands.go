@@ -34,9 +34,9 @@ func decodeCommands(data []byte) (*core.CommandList, error) {
 // from any goroutine, and the result must not be changed.
 func (m *Machine) Commands() *core.CommandList { return m.commands.Load() }
 
-// CheckedFrom returns the index of the first list if this Machine has applied that entry, and calls
-// before it; else zero. A version with more commands must not replay those calls, because it would
-// run one that was refused. It may be called from any goroutine.
+// CheckedFrom returns the index of the first list if this Machine has applied that entry after
+// calls that no list had checked; else zero. A version with more commands must not replay those
+// calls, because it would run one that was refused. It may be called from any goroutine.
 func (m *Machine) CheckedFrom() core.Index { return core.Index(m.checkedFrom.Load()) }
 
 // setCommands replaces the commands by c, which may be nil.
