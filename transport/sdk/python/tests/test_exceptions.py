@@ -21,6 +21,7 @@ from support import PATIENCE, Case, eventually
 PACKAGE = os.path.dirname(tidelock.__file__)
 # Python drops the exception of a generator that it collects, and asyncio the task that it wakes.
 UNSAFE = "<genexpr>", "call_soon"
+POINTS_PER_COLLECTION = 50
 
 
 class Late(TimeoutError, ConnectionResetError, ValueError, KeyError, RuntimeError):
@@ -44,13 +45,11 @@ class Alarm:
 
     @contextlib.contextmanager
     def set(self) -> Iterator[None]:
-        gc.disable()  # Python drops the exceptions of finalizers
         sys.setprofile(self._handle)
         try:
             yield
         finally:
             sys.setprofile(None)
-            gc.enable()
 
     def _handle(self, frame: FrameType, event: str, _: Any) -> None:
         code, caller = frame.f_code, frame.f_back
@@ -72,6 +71,11 @@ class Exceptions(Case):
         self.addCleanup(catcher.__exit__, None, None, None)
         warnings.filterwarnings("ignore", "coroutine .* was never awaited")
         warnings.simplefilter("ignore", ResourceWarning)
+        # Python drops an alarm in a finalizer. And a collection within the constructor of a named
+        # tuple prints a traceback in place of the warning that a coroutine was never awaited.
+        gc.disable()
+        self.addCleanup(gc.enable)
+        self.addCleanup(gc.collect)
         self.relay = self.proxy()
         self.numbers = itertools.count()
 
@@ -83,6 +87,8 @@ class Exceptions(Case):
                     check(alarm)
                 except Exception as error:
                     raise AssertionError(alarm.place) from error
+                if at % POINTS_PER_COLLECTION == 0:
+                    gc.collect()
                 if alarm.place is None:
                     self.assertGreater(at, 50)
                     break
