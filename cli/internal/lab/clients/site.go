@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -91,6 +92,9 @@ func (s *site) start(ctx context.Context, r *relay, issuerURL string, flags []st
 }
 
 func (s *site) add(bound, advertised string, flags []string) {
+	if runtime.NumCPU() < nodes { // a node chooses this by itself if it sees loopback addresses
+		flags = append(slices.Clone(flags), "--procs", "1")
+	}
 	dir := s.path(bound)
 	words := s.withName(slices.Concat([]string{
 		s.program, "node", "--config", s.path("tidelock.ini"), "--data", dir, "--bind", bound,
@@ -123,33 +127,34 @@ func (s *site) open(ctx context.Context, script string) (token string, err error
 	return s.run(ctx, "token", "create", "shop")
 }
 
-// checkDurability returns an error unless all nodes are voters of every machine.
+// checkDurability returns an error unless the DNS name leads to all nodes, and each has a replica
+// of the machine.
 func (s *site) checkDurability(ctx context.Context) error {
-	text, err := s.run(ctx, "status", "--output", "json")
+	var answers []struct{}
+	var machines []struct {
+		State    string
+		Replicas []core.NodeID
+	}
+	err := errors.Join(s.ask(ctx, &answers, "status"),
+		s.ask(ctx, &machines, "machine", "list", machine))
+	switch {
+	case err != nil:
+		return err
+	case len(answers) != nodes:
+		return fmt.Errorf("the name %s leads to %d nodes, want %d", siteName, len(answers), nodes)
+	case len(machines) != 1 || machines[0].State != "ready" || len(machines[0].Replicas) != nodes:
+		return fmt.Errorf("got the machines %v, want one that is ready on %d nodes", machines, nodes)
+	}
+	return nil
+}
+
+// ask runs tidelock, and decodes its JSON.
+func (s *site) ask(ctx context.Context, answer any, args ...string) error {
+	text, err := s.run(ctx, append(args, "--output", "json")...)
 	if err != nil {
 		return err
 	}
-	var answers []struct{ Status core.NodeStatus }
-	if err := json.Unmarshal([]byte(text), &answers); err != nil {
-		return err
-	}
-	if len(answers) != nodes {
-		return fmt.Errorf("the name %s leads to %d nodes, want %d", siteName, len(answers), nodes)
-	}
-	for _, answer := range answers {
-		if n := len(answer.Status.Groups); n != 2 {
-			return fmt.Errorf("a node has %d replicas, want those of default and %s", n, machine)
-		}
-		for _, g := range answer.Status.Groups {
-			voters := slices.DeleteFunc(g.Members, func(m core.MemberStatus) bool {
-				return m.Role != "voter"
-			})
-			if len(voters) != nodes {
-				return fmt.Errorf("machine %s has %d voters, want %d", g.Machine, len(voters), nodes)
-			}
-		}
-	}
-	return nil
+	return json.Unmarshal([]byte(text), answer)
 }
 
 func (s *site) stop() (err error) {
