@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -57,8 +58,11 @@ func TestRetryKeepsTheIdentityOfTheFirstToken(t *testing.T) {
 		"login":             {"", ann, busy, 0, rejected.Result.Failure},
 	} {
 		inBubble(t, 1, func(t *testing.T, nodes cluster, n network) {
+			var mu sync.Mutex // an attempt without an answer does not order the accesses
 			var sent []string
 			nodes[0].set(func(r core.Request) *core.Reply {
+				mu.Lock()
+				defer mu.Unlock()
 				if r.Kind == core.RequestAccess {
 					who := access.Identity{ClaimNames: []string{"iss", "sub", "tenant"}}
 					return &core.Reply{Result: core.Result{Value: access.Encode(who)}}
@@ -73,6 +77,8 @@ func TestRetryKeepsTheIdentityOfTheFirstToken(t *testing.T) {
 				Credentials: &core.Credentials{Token: "tl.admin.1"}, AttemptTimeout: time.Second,
 			})
 			_, err := c.Do(t.Context(), client.Request{Kind: core.RequestKeyed})
+			mu.Lock()
+			defer mu.Unlock()
 			want := [][]string{{k.first}, {k.first, k.first}, {k.first, k.second}}[k.sent]
 			if !errors.Is(err, k.want) || !slices.Equal(sent, want) {
 				t.Errorf("%s: got %v after %q, want %v after %q", name, err, sent, k.want, want)
