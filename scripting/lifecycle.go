@@ -118,10 +118,14 @@ func (m *Machine) rollback(e *core.Entry, a *requests.Arguments) (core.Result, e
 		return core.Result{}, err
 	}
 	r, err := m.replaceScript(e, next, s, running.Previous[1:], nil)
-	if isLeft && err == nil && r.Failure == nil {
+	if err != nil || r.Failure != nil {
+		return r, err
+	}
+	m.state.WithdrawAcceptance(s.Version)
+	if isLeft {
 		m.state.RecordMigrated(running.Version)
 	}
-	return r, err
+	return r, nil
 }
 
 func recordsMigrations(m *Machine) bool { return m.level >= core.LevelLeftMigrations }
@@ -136,7 +140,7 @@ func (m *Machine) accept(_ *core.Entry, a *requests.Arguments) (core.Result, err
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	m.state.ForgetMigrated()
+	m.state.AcceptMigrated(running.Version)
 	return requests.Reply(running.Summary()), nil
 }
 

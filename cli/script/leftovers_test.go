@@ -178,6 +178,22 @@ func TestMigrationStaysLeftUntilAPushHasReportedIt(t *testing.T) {
 	}
 }
 
+func TestRollbackOfAnAcceptedPushResumesTheTrials(t *testing.T) {
+	const reverses = "rollback = function() rows:set('a', rows:get('a') / 100) end,"
+	for _, target := range []string{"t-1", "t-*"} {
+		f := newTenants(t, 0)
+		f.Add(t, "t-1", "", typedApp(1, "integer", ""), directory.Ready)
+		f.must(f.calls("t-1", "put", "a", "5"))
+		f.must(f.on("t-1", "push", script(t, typedApp(2, "integer", scales))))
+		f.must(f.on("t-1", "rollback"))
+		f.wantRepetition(target, typedApp(3, "integer", scales+reverses), "changes 'rows'")
+		always := "migrate = function() " + eachRow + " end,"
+		f.wantRepetition(target, typedApp(4, "integer", always+reverses), "")
+		f.must(f.on("t-1", "rollback", "--to=1"))
+		f.wantRepetition(target, typedApp(5, "integer", scales), "changes 'rows'")
+	}
+}
+
 func TestPushWarnsOfAConvertThatOverwritesMigratedData(t *testing.T) {
 	const scalesField = "migrate = function() rows:set('a', { n = rows:get('a').n * 100 }) end,"
 	for body, warning := range map[string]string{

@@ -60,7 +60,8 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 // migration that undos have taken back. It refuses to repeat a migrate that is not repeatable.
 func (c *change) checkRepetition(ctx context.Context, query []byte, losses answer) ([]any, error) {
 	notes, _ := losses["notes"].([]any)
-	if c.isOnLeft = slices.ContainsFunc(notes, migrated.IsNote); !c.isOnLeft || c.skipsChecks {
+	c.hasMigratedNote = slices.ContainsFunc(notes, migrated.IsNote)
+	if !c.hasMigratedNote || c.skipsChecks {
 		return notes, nil
 	}
 	isUndone, err := migrated.IsUndone(ctx, c.options, query)
@@ -86,8 +87,9 @@ func (c *change) checkRepetition(ctx context.Context, query []byte, losses answe
 
 // acceptMigrated ends the checks of migrated data, after a push that has passed them.
 func (c *change) acceptMigrated(ctx context.Context) {
-	data, err := migrated.EncodeAccept(sha256.Sum256(c.src.Text))
-	_, _ = c.command(ctx, data, err) // after a failure, as at an earlier feature level, they go on
+	hash := sha256.Sum256(c.src.Text)
+	data, err := scripting.EncodeCall(reserved.Accept, hash[:])
+	_, _ = c.command(ctx, data, err) // if this fails, as below its feature level, the checks go on
 }
 
 // warn prints a warning about the data, once.

@@ -28,7 +28,7 @@ type pushing struct {
 	// Set by run:
 	outline
 	rollout  *rollout
-	onLeft   *sync.Map // has the names of the machines whose plans have set change.isOnLeft
+	noted    *sync.Map // has the names of the machines whose plans have set change.hasMigratedNote
 	hash     string
 	language uint32                          // of the cluster, so that all machines get the same
 	checked  string                          // see change
@@ -40,7 +40,7 @@ type pushing struct {
 
 // run pushes the source to the machines of o or, with Plan, tries it.
 func (p *pushing) run(ctx context.Context, o PushOptions, r *rollout) error {
-	p.onLeft = new(sync.Map)
+	p.noted = new(sync.Map)
 	r.isPlan, r.waits, r.waitLimit = o.Plan, o.Wait, o.waitLimit
 	r.command = "raft-client script push " + quote.Path(o.File)
 	p.rollout, p.hash = r, hashOf(p.src)
@@ -84,12 +84,12 @@ func (p *pushing) check(ctx context.Context, c *change, m *fleet.Machine, runnin
 }
 
 // checkReplacement refuses a script of another name or an earlier version where that is likely a
-// mistake. The cluster allows both on a machine that has stored no row, as every template is.
+// mistake. The cluster allows both on a machine that has stored no row, such as a template.
 func (p *pushing) checkReplacement(
 	ctx context.Context, c *change, m *fleet.Machine, running answer,
 ) error {
 	isEarlier := running["name"] == p.name && p.version < running.number("version")
-	if p.forces || running["name"] == p.name && !isEarlier {
+	if isSuccessor := running["name"] == p.name && !isEarlier; isSuccessor || p.forces {
 		return nil
 	}
 	what := "the machine"
@@ -138,8 +138,8 @@ func (p *pushing) plan(
 	c.keepsBuilds = p.rollout.isRepeatable && slices.ContainsFunc(running.list("builds"),
 		func(b answer) bool { return b["target"] == p.hash }) // a push of this source was killed
 	report, err := c.plan(ctx)
-	if c.isOnLeft {
-		p.onLeft.Store(c.options.OnMachine, true)
+	if c.hasMigratedNote {
+		p.noted.Store(c.options.OnMachine, true)
 	}
 	if err == nil && p.rollout.isPlan {
 		addNotRun(c.options, report, slices.Clone(p.functions))
@@ -153,7 +153,8 @@ func (p *pushing) plan(
 func (p *pushing) apply(ctx context.Context, c *change) (answer, error) {
 	c.src, c.language = p.src, p.language
 	installed, err := c.push(ctx, func() error { return p.gateByName(ctx, c) })
-	if _, isPlanned := p.onLeft.Load(c.options.OnMachine); err == nil && (isPlanned || c.isOnLeft) {
+	_, wasNotedInPlan := p.noted.Load(c.options.OnMachine)
+	if isNoted := wasNotedInPlan || c.hasMigratedNote; isNoted && err == nil {
 		c.acceptMigrated(ctx)
 	}
 	return installed, p.refused(ctx, c, err)

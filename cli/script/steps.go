@@ -55,7 +55,8 @@ type change struct {
 	risks      []string        // the warnings about the data; see gate
 	writes     reserved.Writes // that the gate has announced
 	checked    string          // what warnOfSource has printed
-	isOnLeft   bool            // the push may harm data that a rollback has left migrated
+
+	hasMigratedNote bool // the push may harm data that a rollback has left migrated
 }
 
 // run tries the conversions on all rows, has the new indexes built, and calls last. If that fails,

@@ -6,7 +6,6 @@ package migrated
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"slices"
 
@@ -24,11 +23,6 @@ import (
 func IsNote(note any) bool {
 	text, _ := note.(string)
 	return reserved.RepeatsMigration(text)
-}
-
-// EncodeAccept makes the command reserved.Accept for the script with a hash.
-func EncodeAccept(running [sha256.Size]byte) ([]byte, error) {
-	return scripting.EncodeCall(reserved.Accept, running[:])
 }
 
 // IsUndone reports whether the retained log of a machine shows that undos have taken back all
@@ -97,9 +91,7 @@ func (p *past) mayHaveUndo(ctx context.Context) (bool, error) {
 }
 
 // findPushes returns the pushes that were rolled back, unless a function rollback has reversed
-// them, or a later push has accepted them.
-//
-// It returns none if the data may have been migrated otherwise: before the log begins, before
+// them. It returns none if the data may have been migrated otherwise: before the log begins, before
 // the machine got its script, or by an undo.
 func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ error) {
 	r, m, err := p.open(ctx, p.first)
@@ -116,9 +108,6 @@ func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ err
 		isRecorded := m.Tap().RecordCount() > records
 		isReversed := callsFunction && !isRecorded
 		switch last := len(all) - 1; {
-		case isAccept(e, running.Hash):
-			wasMigrated = false
-			all = slices.DeleteFunc(all, func(one push) bool { return one.end != 0 })
 		case running.Name != before.Name:
 			origin, wasMigrated, all = running, false, nil
 		case running.Version > before.Version && slices.Contains(m.Functions(), "migrate"):
@@ -140,12 +129,6 @@ func (p *past) findPushes(ctx context.Context, losses []byte) (all []push, _ err
 		return nil, err
 	}
 	return slices.DeleteFunc(all, func(one push) bool { return one.end == 0 }), nil
-}
-
-// isAccept reports whether an entry is the command reserved.Accept for the script with a hash.
-func isAccept(e *core.Entry, running [sha256.Size]byte) bool {
-	command, err := EncodeAccept(running)
-	return err == nil && bytes.HasSuffix(e.Data, command)
 }
 
 // callsRollback reports whether an entry would call the function rollback of the running script.

@@ -80,8 +80,9 @@ func (b MigrationBound) Judge(
 	return r
 }
 
-// RecordMigrated adds a version to stored.MigratedName, and commits.
+// RecordMigrated adds a version to stored.MigratedName, undoes AcceptMigrated, and commits.
 func (st *State) RecordMigrated(version int) {
+	st.WithdrawAcceptance(0)
 	space := st.Space
 	if !slices.Contains(space.Names(), stored.MigratedName) {
 		if _, err := space.Arrange(append(space.Names(), stored.MigratedName)); err != nil {
@@ -95,13 +96,23 @@ func (st *State) RecordMigrated(version int) {
 	st.records++
 }
 
-// ForgetMigrated empties stored.MigratedName, and commits.
-func (st *State) ForgetMigrated() {
-	space := st.Space
-	if at := slices.Index(space.Names(), stored.MigratedName); at >= 0 {
-		script.Walk(space.Live(), at, func(p state.Pair) { space.Set(at, script.Raw(p.Key), nil) })
-		space.Commit()
-		st.Live = space.Live()
+// AcceptMigrated records that a version runs despite the rows of stored.MigratedName, and commits.
+func (st *State) AcceptMigrated(version int) {
+	st.setAccepted(value.AppendNumber(nil, float64(version)))
+}
+
+// WithdrawAcceptance undoes AcceptMigrated if its version is later than the one that runs now.
+func (st *State) WithdrawAcceptance(running int) {
+	if stored.AcceptedBy(st.Space.Live()) > running {
+		st.setAccepted(nil)
+	}
+}
+
+func (st *State) setAccepted(val []byte) {
+	if at := slices.Index(st.Space.Names(), stored.MigratedName); at >= 0 {
+		st.Space.Set(at, stored.AcceptedKey(), val)
+		st.Space.Commit()
+		st.Live = st.Space.Live()
 	}
 }
 

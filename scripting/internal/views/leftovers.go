@@ -24,7 +24,7 @@ import (
 // next is of no use afterwards.
 func (v *View) repeatedMigration(next *script.Script) (notes []string, isRepeatable bool) {
 	at := slices.Index(v.v.Names(), stored.MigratedName)
-	if at < 0 || v.v.Len(at) == 0 || next.Version <= v.s.Version {
+	if at < 0 || stored.AcceptedBy(v.v) != 0 || next.Version <= v.s.Version {
 		return nil, false
 	}
 	var harms []string

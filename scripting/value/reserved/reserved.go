@@ -180,9 +180,9 @@ const (
 	Losses = "@losses"
 )
 
-// Accept is the command @accept(hash of the running script), from core.LevelLeftMigrations on. The
-// machine forgets that rollbacks have left its data migrated. A client sends the command after a
-// push that has gone on despite that note of Losses.
+// Accept is the command @accept(hash of the running script), from core.LevelLeftMigrations on. A
+// client sends it after a push that has gone on despite NoteMigrated. Losses then omits that note,
+// until the push is rolled back, or another rollback leaves the data migrated.
 const Accept = "@accept"
 
 // Seed is the command @seed(seed), from version 8 of the language on; see scripting.EncodeSeed.
