@@ -71,9 +71,9 @@ func runOnline(c *cli.Context, env connect.Env, o Options, complete server.Confi
 	switch {
 	case errors.Is(err, server.ErrClusterExists):
 		return exit.Usagef("%w. To restore beside that cluster, give the new nodes a --discover of "+
-			"their own, and remove from it those that have joined. If that cluster is a mistake, as "+
-			"after an init, %s; then restore. If it has made scheduled backups, a URL without a file "+
-			"may now select those: check with restore --plan", err, emptyNodes)
+			"their own, and run tidelock cluster remove for each that has joined. If that cluster is a "+
+			"mistake, as after an init, %s; then restore. If it has made scheduled backups, a URL "+
+			"without a file may now select those backups: check with restore --plan", err, emptyNodes)
 	case errors.Is(err, context.DeadlineExceeded):
 		return exit.WithCode(err, exit.Unavailable)
 	}

@@ -36,7 +36,7 @@ func (m *Machine) Commands() *core.CommandList { return m.commands.Load() }
 
 // CheckedFrom returns the index of the first list if this Machine has applied that entry after
 // calls that no list had checked; else zero. A version with more commands must not replay those
-// calls, because it would run one that was refused. It may be called from any goroutine.
+// calls, because it would run a refused call. Any goroutine may call CheckedFrom.
 func (m *Machine) CheckedFrom() core.Index { return core.Index(m.checkedFrom.Load()) }
 
 // setCommands replaces the commands by c, which may be nil.

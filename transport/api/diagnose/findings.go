@@ -24,7 +24,7 @@ type Finding struct {
 	Guide    string   `json:"guide"`              // the page of the manual with the rarer cases
 
 	// Follows is the cause of the finding from which this one only follows, or empty. That finding
-	// is the nearest earlier one that follows from none.
+	// is the nearest earlier finding with an empty Follows.
 	Follows string `json:"follows,omitempty"`
 
 	lacks shortfall // what the finding is about, if it is about a lack of space or memory

@@ -68,7 +68,7 @@ func (a adviser) adviseOnOlderCopy(id core.NodeID, hasLostEntries bool) {
 
 // lossOfOlderCopy returns the writes that a node may have acknowledged on an older copy before a
 // peer refused it, or nil. A machine of one replica serves while the peers are silent, and an older
-// copy may still have one that has moved since.
+// copy may still have a replica that has moved since.
 func (v *View) lossOfOlderCopy(id core.NodeID) *Loss {
 	if v.surveyErr != nil || !v.worksWithout(id) { // its machines may be unknown
 		return &Loss{Nodes: []core.NodeID{id}}

@@ -308,7 +308,8 @@ func (v *View) describeAbsence(r *Replica) string {
 // silenceOf returns how long ago a node that answers has last heard another, or zero if none has.
 func (v *View) silenceOf(id core.NodeID) (least time.Duration) {
 	for _, r := range v.answered() {
-		if ago, ever := r.Heard(id); ever && (least == 0 || ago < least) {
+		ago, ever := r.Heard(id)
+		if isLatest := least == 0 || ago < least; ever && isLatest {
 			least = ago
 		}
 	}

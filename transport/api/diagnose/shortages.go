@@ -159,14 +159,15 @@ func (a adviser) isSettled(s shortage) bool {
 }
 
 // hasSeenAll reports whether all members that run were surveyed, and none knows of a successor of a
-// machine. Otherwise the directory may be out of date, and its name may be that of another.
+// machine. Otherwise the directory may be out of date, and another machine may have the name.
 func (a adviser) hasSeenAll(m *machine) bool {
 	v := a.view
 	return !slices.ContainsFunc(v.census.Nodes, func(h directory.Holding) bool {
-		return h.Error != "" && v.Runs(h.Node) ||
-			slices.ContainsFunc(h.Replicas, func(r directory.Replica) bool {
-				return r.Name == m.group.Name && v.census.Directory.Group(r.Group) == nil && r.Leader != 0
-			})
+		isUnsurveyed := h.Error != "" && v.Runs(h.Node)
+		hasSuccessor := slices.ContainsFunc(h.Replicas, func(r directory.Replica) bool {
+			return r.Name == m.group.Name && v.census.Directory.Group(r.Group) == nil && r.Leader != 0
+		})
+		return isUnsurveyed || hasSuccessor
 	})
 }
 

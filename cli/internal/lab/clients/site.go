@@ -22,7 +22,7 @@ const (
 	siteName, machine = "db.test", "bank"
 
 	discoveryPort, peerPort, clientPort = 9000, 9001, 8101
-	frontOffset                         = 100 // from a node's address to that of its relay
+	frontOffset                         = 100 // a relay's address is its node's plus this
 )
 
 // siteConfig needs the DNS name, the directory of the certificates and the URL of the issuer.

@@ -3,7 +3,7 @@ package main
 // The table compares the three nodes of a site with three servers of PostgreSQL. Both have TLS,
 // credentials and the same accounts, and a majority syncs each write. A side is a process with a
 // number of callers, each of which waits for its answer. The sides of a contest are warmed, and
-// then take turns at laps. The one that begins rotates.
+// then take turns at laps. Each side begins in turn.
 
 import (
 	"context"

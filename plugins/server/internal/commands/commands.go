@@ -118,7 +118,7 @@ func (e *Enabler) Run(ctx context.Context) {
 }
 
 // dropUnchecked removes the calls before the first list from the log of this node. A later binary
-// would otherwise replay them, and run one that was refused.
+// would otherwise replay those calls, and run a refused call.
 func (e *Enabler) dropUnchecked() {
 	if first := e.config.CheckedFrom(); first > e.dropped {
 		e.config.Compact(first)
