@@ -95,8 +95,7 @@ var (
 	_ = declareCause(cause{
 		name: "unreadable", severity: errorOrWarning, subject: subjectDamage,
 		page: "docs/operate/recover.md#damaged-files",
-		meaning: "The directory of `--data` cannot be read. It is a warning if this binary lacks its " +
-			"store.",
+		meaning: "The directory of `--data` cannot be read.",
 	})
 )
 

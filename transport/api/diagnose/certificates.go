@@ -14,8 +14,7 @@ var (
 	causeWrongCertificate = declareCause(cause{
 		name: "wrong_certificate", severity: errorOrWarning, subject: subjectNetwork,
 		page: "docs/operate/tls.md",
-		meaning: "A node or this client refuses a certificate. It can be a warning if only this client " +
-			"is affected.",
+		meaning: "A node or this client refuses a certificate.",
 	})
 	causeCertificateEnds = declareCause(cause{
 		name: "certificate_ends", severity: Warning, subject: subjectNetwork,

@@ -36,7 +36,7 @@ func (v *View) adoptRelayed() {
 var causeGateway = declareCause(cause{
 	name: "gateway", severity: errorOrWarning, subject: subjectNodes,
 	page:    "docs/clients/http.md#gateway",
-	meaning: "Only a gateway answers. It is an error if the gateway reaches no leader.",
+	meaning: "Only a gateway answers.",
 })
 
 // onlyGateway detects that a gateway answers and no node does, so that most rules have no evidence.

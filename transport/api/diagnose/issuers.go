@@ -18,7 +18,7 @@ var (
 	causeIssuerNoKeys = declareCause(cause{
 		name: "issuer_no_keys", severity: errorOrWarning, subject: subjectAccess,
 		page:    "docs/operate/access.md#end-users-with-jwt-and-oidc",
-		meaning: "A node has no keys of a JWT issuer. It is an error with access control.",
+		meaning: "A node has no keys of a JWT issuer.",
 	})
 	causeIssuerKeysStale = declareCause(cause{
 		name: "issuer_keys_stale", severity: Warning, subject: subjectAccess,

@@ -347,7 +347,7 @@ func (v *View) absence(m *machine, r *Replica) (why string, isOwnFault bool) {
 var causeSurveyFailed = declareCause(cause{
 	name: "survey_failed", severity: errorOrWarning, subject: subjectMachines,
 	page:    "docs/operate/machines.md#what-can-go-wrong",
-	meaning: "Machines could not be checked. It is a warning if all have a leader.",
+	meaning: "Machines could not be checked.",
 })
 
 // notSurveyed detects nodes that run, and whose replicas could not be checked.

@@ -52,8 +52,7 @@ var (
 	causeWrongCluster = declareCause(cause{
 		name: "wrong_cluster", severity: errorOrWarning, subject: subjectMembers,
 		page: "docs/operate/recover.md#split-brain-two-histories",
-		meaning: "A node has another `--cluster`. It is a warning if only an outdated endpoint leads " +
-			"to a separate cluster.",
+		meaning: "A node has another `--cluster`.",
 	})
 	causeOtherHistory = declareCause(cause{
 		name: "other_history", severity: Error, subject: subjectDamage,

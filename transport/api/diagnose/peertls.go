@@ -51,8 +51,7 @@ func (o *brokenLink) lacksTLS() bool {
 var causeTLSMismatch = declareCause(cause{
 	name: "tls_mismatch", severity: errorOrWarning, subject: subjectNetwork,
 	page: "docs/operate/tls.md#turn-it-on-in-a-running-cluster",
-	meaning: "Only one side of a connection has TLS. It can be a warning if only this client " +
-		"is affected.",
+	meaning: "Only one side of a connection has TLS.",
 })
 
 // tlsMismatch detects nodes that require TLS beside nodes without it. The finding is about the side

@@ -189,7 +189,7 @@ func (v *View) isBlind() bool {
 var causeDenied = declareCause(cause{
 	name: "denied", severity: errorOrWarning, subject: subjectAccess,
 	page:    "docs/operate/access.md#credentials",
-	meaning: "A node refuses the credentials. It is a warning if the leader hears that node.",
+	meaning: "A node refuses the credentials.",
 })
 
 // refused detects endpoints that refuse this client, with one finding for each outcome.

@@ -55,8 +55,7 @@ func (v *View) restart(r *Replica) Step {
 var causeAPIUnreachable = declareCause(cause{
 	name: "api_unreachable", severity: errorOrWarning, subject: subjectNetwork,
 	page: "docs/operate/hosts.md#ports",
-	meaning: "A node's client port does not answer. It is an error unless another node knows that " +
-		"this voter works.",
+	meaning: "A node's client port does not answer.",
 })
 
 // apiUnreachable detects members that do not answer this client but may run: the leader hears them,

@@ -37,7 +37,7 @@ var causeNotCounted = declareCause(cause{
 	needsCluster:   true,
 	isSymptom:      true,
 	sparesReplicas: true, explainsUnready: true,
-	meaning: "Too many voters have new disks. It is a warning while one catches up.",
+	meaning: "Too many voters have new disks.",
 })
 
 // notCounted detects voters whose votes do not count. Only a leader can change that, and without

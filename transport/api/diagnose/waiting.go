@@ -14,8 +14,7 @@ const foundingVoters = 3
 var causeWaiting = declareCause(cause{
 	name: "waiting", severity: errorOrWarning, subject: subjectMembers,
 	page: "docs/operate/deploy.md#empty-volumes",
-	meaning: "A node with `--discover` has no data, and has not joined a cluster. It is a warning " +
-		"if there is a leader, unless the node stands in for a member.",
+	meaning: "A node with `--discover` has no data, and has not joined a cluster.",
 })
 
 // waitingNodes detects the nodes that wait for a cluster, in one finding.
