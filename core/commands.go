@@ -29,7 +29,8 @@ type CommandLister interface {
 const CodeNotEnabled = "not_enabled"
 
 // ErrLacksCommand stops a node at an entry that calls an enabled command which its CommandLister
-// lacks. Skipping the entry would make replicas differ.
+// lacks. Skipping the entry would make replicas differ. A node whose machine is no CommandLister
+// stops as soon as its state has a CommandList.
 var ErrLacksCommand = errors.New("core: a command is needed")
 
 // CommandList says which commands of a CommandLister are enabled. Its JSON form is part of the

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -77,6 +78,17 @@ func (m *machine) applyPart(entries []core.Entry, calls []engine.Call, mayWait b
 	return len(entries), nil
 }
 
+// checkLister returns core.ErrLacksCommand if the cluster checks commands that the machine does not
+// list. Such a replica would stop at the next call, so it must not count as healthy until then.
+func (m *machine) checkLister() error {
+	if list := m.sm.Commands(); list != nil && m.contract.CommandLister == nil {
+		return fmt.Errorf("%w: the cluster checks the commands of %s, but the machine of this binary "+
+			"does not list its commands; run a binary whose machine implements core.CommandLister",
+			core.ErrLacksCommand, list.Machine)
+	}
+	return nil
+}
+
 // applyCommands applies commands until their results, which it leaves in m.results, are too large.
 // With mayWait it also stops when the node has no memory for another.
 func (m *machine) applyCommands(commands []core.Entry, mayWait bool) error {
@@ -96,7 +108,7 @@ func (m *machine) applyCommands(commands []core.Entry, mayWait bool) error {
 		if n := len(results) - done; err == nil && n != applied {
 			err = fmt.Errorf("machine returned %d results for %d commands", n, applied)
 		}
-		if err != nil {
+		if err = cmp.Or(m.checkLister(), err); err != nil {
 			first, last := some[0].Position, some[len(some)-1].Position
 			return fmt.Errorf("apply entries %v to %v: %w", first, last, err)
 		}

@@ -337,6 +337,9 @@ func (m *machine) restore(meta *core.SnapshotMeta) error {
 	if err := m.sm.Restore(m.handler.counted(r)); err != nil {
 		return fmt.Errorf("restore snapshot %v: %w", meta.Position, err)
 	}
+	if err := m.checkLister(); err != nil {
+		return err
+	}
 	m.sm.SetLevel(meta.Membership.FeatureLevel())
 	m.at, m.time = meta.Position, meta.Time
 	if p := m.contract.Placed; p != nil {
