@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -100,7 +101,7 @@ type Config struct {
 	RetainBytes int64
 
 	Log     *slog.Logger // default none
-	Version string       // reported in the status
+	Version string       // reported in the status; default that of the main module, from go build
 	Clock   core.Clock   // default the system's
 	Monitor Monitor      // records metrics and traces; default none
 
@@ -169,6 +170,9 @@ func (c Config) complete() (Config, error) {
 		return c, err
 	}
 	c.Cluster = cmp.Or(c.Cluster, defaults.Cluster)
+	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "(devel)" {
+		c.Version = cmp.Or(c.Version, info.Main.Version)
+	}
 	if c.Bind == "" {
 		c.Bind, c.isDefaultBind = defaults.Bind, true
 	}
