@@ -49,3 +49,16 @@ func TestReplayIsTheOnlyCauseOfALackOfLeaders(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherBuildIsNamedBeforeAResync(t *testing.T) {
+	for version, want := range map[string]bool{"": false, "another": true} {
+		w := healthyNodes()
+		groupOf(&w[1]).Quarantined = &core.Quarantine{Index: 7}
+		w[1].Status.Version += version
+		v := NewView(w)
+		f := quarantined(v, v.Replicas[1])
+		if got := strings.Contains(f.Next[0], "the same build"); got != want {
+			t.Errorf("version %q: got %q, want the build first: %v", version, f.Next, want)
+		}
+	}
+}

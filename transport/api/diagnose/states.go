@@ -30,6 +30,12 @@ func quarantined(v *View, r *Replica) *Finding {
 		"where it votes and stores entries but answers no queries", r.ID)
 	f.saw("it differed at index %d; collections: %s", q.Index,
 		cmp.Or(strings.Join(q.Collections, ", "), "not known"))
+	own := r.Node.Status.Version
+	isOtherBuild := func(o *Replica) bool { return sourceOf(o.Node.Status.Version) != sourceOf(own) }
+	if slices.ContainsFunc(v.answered(), isOtherBuild) {
+		f.saw("its binary has the version %q, and not all nodes have that", own)
+		f.advise(do(actUpdate, "give all nodes the same build, or the states may differ again").at(r.ID))
+	}
 	newAdviser(v, &f).adviseToResync(nil, r)
 	f.adviseIf(persists(), do(actFixHost, "test the memory of its host; if the cluster runs a "+
 		"machine in Go, give all nodes the same build, and check it with tidelock plugins "+
