@@ -2,12 +2,15 @@ package datadir
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
@@ -154,11 +157,6 @@ func (v *recovery) cluster() string {
 
 // commands returns the next commands, in order.
 func (v *recovery) commands() []string {
-	start, _ := v.after.Find(v.Start)
-	name := ""
-	if v.cluster() != defaults.Cluster {
-		name = " --cluster " + quote.Shell(v.cluster())
-	}
 	var held, list []string
 	var ids []string
 	destroyed := ""
@@ -179,6 +177,27 @@ func (v *recovery) commands() []string {
 				v.Recovery.Confirm, destroyed))
 		}
 	}
+	list = append(list, v.starts()...)
+	if slices.ContainsFunc(v.Recovery.Survivors, func(s Survivor) bool { return s.Machines != nil }) {
+		list = append(list, "raft-client cluster recover --on-machine '*' --plan, for the "+
+			"machines that have lost their majority")
+	}
+	return append(list, "raft-client cluster status")
+}
+
+// starts returns the steps that start the survivors and replace the lost nodes. A directory that
+// is not in the data path of a node with discovery may have been moved, so it gets both kinds.
+func (v *recovery) starts() (list []string) {
+	const withDiscovery = "take the lost hosts out of the DNS name, and start the survivors with " +
+		"their usual command; empty nodes then join by themselves"
+	if slices.ContainsFunc(v.Recovery.Survivors, Survivor.isInDataPath) {
+		return []string{withDiscovery}
+	}
+	start, _ := v.after.Find(v.Start)
+	name := ""
+	if v.cluster() != defaults.Cluster {
+		name = " --cluster " + quote.Shell(v.cluster())
+	}
 	list = append(list, fmt.Sprintf("raft-node --id %d%s, as it was started before", v.Start, name))
 	for _, s := range v.Recovery.Survivors {
 		if s.Node != v.Start {
@@ -189,11 +208,12 @@ func (v *recovery) commands() []string {
 	for range v.Lost {
 		list = append(list, "raft-client cluster add ID HOST:PORT, with an id that was never used")
 	}
-	list = append(list, "with --discover, in place of the lines with --id and cluster add: start the "+
-		"survivors with their usual command; empty nodes then join by themselves")
-	if slices.ContainsFunc(v.Recovery.Survivors, func(s Survivor) bool { return s.Machines != nil }) {
-		list = append(list, "raft-client cluster recover --on-machine '*' --plan, for the "+
-			"machines that have lost their majority")
-	}
-	return append(list, "raft-client cluster status")
+	return append(list, "with --discover, in place of the lines with --id and cluster add: "+
+		withDiscovery)
+}
+
+// isInDataPath reports whether a node with discovery has run on the parent of the directory.
+func (s Survivor) isInDataPath() bool {
+	_, err := os.Stat(filepath.Join(s.Dir, "..", nodedir.PathLockName))
+	return s.Dir != "" && err == nil
 }

@@ -378,3 +378,15 @@ func TestHostOfAnEmptySurvivorMakesThePlan(t *testing.T) {
 		t.Fatalf("got %+v, %v; want a plan that starts node 3", plan, err)
 	}
 }
+
+func TestSurvivorWithDiscoveryIsStartedAsUsual(t *testing.T) {
+	dir := survivorForTest(t, 3, "c", 1, 1)
+	if err := os.WriteFile(filepath.Join(dir, "..", nodedir.PathLockName), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	plan, err := Recover(RecoverRequest{Dirs: []string{dir}, Survivors: []core.NodeID{3}})
+	steps := strings.Join(plan.Commands, "\n")
+	if err != nil || strings.Contains(steps, "--id") || !strings.Contains(steps, "out of the DNS") {
+		t.Errorf("got %v and the steps\n%s", err, steps)
+	}
+}
