@@ -4,6 +4,7 @@
 package restore
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -106,9 +107,14 @@ func action(c *cli.Context, env connect.Env, adjust func(*server.Config)) error 
 	o.ResetTime, o.plugin = c.Bool("reset-time"), plugin
 	c.Context = backupurl.WithWarnings(c.Context, s.Err)
 	if config.ID == 0 && len(config.Discovery.Names) > 0 {
-		return backupurl.ExitError(runInDataPath(c, env, o))
+		err = runInDataPath(c, env, o)
+	} else {
+		err = runOffline(c, env, o)
 	}
-	return backupurl.ExitError(runOffline(c, env, o))
+	if errors.Is(err, context.Canceled) {
+		err = fmt.Errorf("the restore was interrupted; repeat the command on this host: %w", err)
+	}
+	return backupurl.ExitError(err)
 }
 
 // choiceOf returns what the flags, the environment and the configuration file say about the plugin.

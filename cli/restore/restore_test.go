@@ -186,3 +186,15 @@ func TestRestoreWithDiscoverySaysToRestoreNoOtherNode(t *testing.T) {
 		}
 	}
 }
+
+func TestInterruptedRestoreSaysHowToGoOn(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	var out strings.Builder
+	s := program.Streams{Out: &out, Err: &out}
+	code := program.Run(ctx, s, New(s),
+		[]string{"restore", file(t), "--discover", "127.0.0.1", "--insecure", "--data", t.TempDir()})
+	if code == exit.OK || !strings.Contains(out.String(), "repeat the command") {
+		t.Errorf("got code %d and %s", code, &out)
+	}
+}
