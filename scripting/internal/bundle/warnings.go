@@ -17,10 +17,10 @@ var WarningNames = []string{
 	"misplaced-option", "missing-field", "moved-webhook", "new-argument", "nil-bound",
 	"nil-prefix", "not-a-table", "not-in-query", "not-utf8", "old-zones", "open-route",
 	"optional-bound", "partial-index", "public-random", "repeated-key", "repeated-migrate",
-	"retried-draw", "same-name", "series-ends", "shared-ids", "shared-webhook", "string-field",
-	"true-null", "unapplied-default", "unchecked-types", "undeclared-field", "undeclared-value",
-	"undefined-name", "unknown-ignore", "unknown-option", "unused-collection", "unused-nulls",
-	"unwritten-field", "wait-returns", "zone-at-load",
+	"repeated-rollback", "retried-draw", "same-name", "series-ends", "shared-ids", "shared-webhook",
+	"string-field", "true-null", "unapplied-default", "unchecked-types", "undeclared-field",
+	"undeclared-value", "undefined-name", "unknown-ignore", "unknown-option", "unused-collection",
+	"unused-nulls", "unwritten-field", "wait-returns", "zone-at-load",
 }
 
 var (

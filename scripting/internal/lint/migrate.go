@@ -10,24 +10,95 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
-// repeatedMigration returns a warning if next has the function migrate of the running script, and
-// that does not read the version. It returns nil otherwise. file is the main file of next.
-func repeatedMigration(running, next Subject, file string) *bundle.ScriptError {
-	if !running.Has(script.Migrate) || !next.Has(script.Migrate) {
+const repeatedRollback = "repeated-rollback"
+
+// repeatedWork returns a warning if the migrate of later does the work of the migrate of earlier
+// again, or else if its rollback does that of the earlier rollback. A rollback that is repeated
+// together with its migrate is right. file is the main file of later.
+func repeatedWork(earlier, later Subject, file string) []*bundle.ScriptError {
+	if later.Version <= earlier.Version {
 		return nil
 	}
-	c := newChecker(next, file)
-	f, ok := c.find(script.Migrate, "")
-	old, hadOne := newChecker(running, file).find(script.Migrate, "")
-	if !ok || !hadOne || f.expr.ParList.HasVargs ||
-		slices.ContainsFunc(f.params[f.expr], func(v *variable) bool { return len(v.uses) > 0 }) ||
-		!slices.Equal(f.shape(f.expr), old.shape(old.expr)) {
-		return nil
+	old, c := newChecker(earlier, file), newChecker(later, file)
+	if f, ok := c.repeats(old, script.Migrate); ok {
+		c.warn("repeated-migrate", f.tree, f.expr, "migrate is that of version %d, or has its steps, "+
+			"which run again at this push; remove those steps, or put them under a test of its argument, "+
+			"the running version", earlier.Version)
+	} else if f, ok := c.repeats(old, script.Rollback); ok {
+		c.warn(repeatedRollback, f.tree, f.expr, "rollback has the steps of that of version %d, so "+
+			"going back to version %[1]d would undo its work too; remove those steps, or put them under a "+
+			"test of its argument, the version to go back to", earlier.Version)
 	}
-	c.warn("repeated-migrate", f.tree, f.expr, "migrate is that of version %d, and runs again at "+
-		"this push; remove it, or begin it with a test of its argument, the running version",
-		running.Version)
-	return c.warnings[0]
+	return c.warnings
+}
+
+// repeats returns the migrate or rollback of a script, if that function runs all the steps of the
+// function in old, whatever its argument is. If the function in old makes a call that does not
+// depend on its argument, only its unguarded steps count.
+func (c *checker) repeats(old *checker, kind script.Kind) (_ function, ok bool) {
+	if !old.Has(kind) || !c.Has(kind) {
+		return function{}, false
+	}
+	f, hasOne := c.find(kind, "")
+	was, hadOne := old.find(kind, "")
+	if !hasOne || !hadOne || f.expr.ParList.HasVargs {
+		return function{}, false
+	}
+	missing := was.steps(was.unguarded())
+	if !slices.ContainsFunc(missing, is[*ast.FuncCallStmt]) {
+		missing = was.steps(was.expr.Stmts)
+	}
+	hasSteps := len(missing) > 0
+	for _, step := range f.steps(f.unguarded()) {
+		if len(missing) > 0 && slices.Equal(f.shape(step), was.shape(missing[0])) {
+			missing = missing[1:]
+		}
+	}
+	return f, hasSteps && len(missing) == 0
+}
+
+// unguarded returns the statements of a function's body that do not depend on its argument. They
+// end at a test of the argument that returns or sets a variable, and at any other use.
+func (f function) unguarded() (all []ast.Stmt) {
+	isArgument := func(node any) bool { return slices.Contains(f.params[f.expr], f.variableOf(node)) }
+	for _, s := range f.expr.Stmts {
+		affectsRest := func(node any) bool {
+			if assignment, ok := node.(*ast.AssignStmt); ok {
+				return slices.ContainsFunc(assignment.Lhs, func(e ast.Expr) bool { return f.outlives(e, s) })
+			}
+			return is[*ast.ReturnStmt](node) || is[*ast.GotoStmt](node)
+		}
+		switch {
+		case !slices.ContainsFunc(f.below(s), isArgument):
+			all = append(all, s)
+		case !is[*ast.IfStmt](s) || slices.ContainsFunc(f.below(s), affectsRest):
+			return all
+		}
+	}
+	return all
+}
+
+// outlives reports whether the target of an assignment may be used after a statement.
+func (t *tree) outlives(target ast.Expr, s ast.Stmt) bool {
+	for is[*ast.AttrGetExpr](target) {
+		target = target.(*ast.AttrGetExpr).Object
+	}
+	v := t.variableOf(target)
+	return v == nil || slices.ContainsFunc(v.uses, func(use *ast.IdentExpr) bool {
+		return t.spans[use].lo >= t.spans[s].hi
+	})
+}
+
+// steps returns the assignments and calls among some statements, at any depth.
+func (t *tree) steps(statements []ast.Stmt) (all []any) {
+	for _, s := range statements {
+		for _, node := range t.below(s) {
+			if is[*ast.AssignStmt](node) || is[*ast.LocalAssignStmt](node) || is[*ast.FuncCallStmt](node) {
+				all = append(all, node)
+			}
+		}
+	}
+	return all
 }
 
 // shape describes a node and its parts, without their lines.

@@ -31,9 +31,7 @@ func OfPush(rows Rows, running, next Subject, file string) []string {
 	c := succession{rows, running, next, file}
 	all := slices.Concat(c.partialIndexes(), c.hiddenRows(), c.movedWebhooks())
 	all = append(all, changedMeanings(running, next, file)...)
-	if w := repeatedMigration(running, next, file); w != nil && next.Version > running.Version {
-		all = append(all, w)
-	}
+	all = append(all, repeatedWork(running, next, file)...)
 	var texts []string
 	for _, w := range slices.DeleteFunc(all, bundle.IgnoresOf(file, next.Text).Silences) {
 		texts = append(texts, w.Error())
@@ -51,6 +49,12 @@ func OfRollback(rows Rows, running, next Subject) (warnings []string) {
 	indexes := slices.DeleteFunc(c.partialIndexes(), bundle.IgnoresOf(c.file, next.Text).Silences)
 	for _, w := range slices.Concat(indexes, c.movedWebhooks()) {
 		warnings = append(warnings, w.Error())
+	}
+	for _, w := range repeatedWork(next, running, c.file) {
+		isOfRollback := bundle.NameOf(w.Message) == repeatedRollback
+		if isOfRollback && !bundle.IgnoresOf(c.file, running.Text).Silences(w) {
+			warnings = append(warnings, w.Error())
+		}
 	}
 	if running.Has(script.Migrate) && !running.Has(script.Rollback) &&
 		next.Version < running.Version {
