@@ -55,9 +55,9 @@ func (h history) upTo(version int64) keptScript {
 	return h[slices.IndexFunc(h, func(k keptScript) bool { return k.version <= version })]
 }
 
-// passes reports whether h has gone from below the version of k to that or a higher one without k.
+// passes reports whether the versions of h span that of k, and h lacks k.
 func (h history) passes(k keptScript) bool {
-	return len(h) > 0 && h[0].version >= k.version && h[len(h)-1].version < k.version &&
+	return len(h) > 0 && h[0].version >= k.version && h[len(h)-1].version <= k.version &&
 		!h.has(k.hash)
 }
 
@@ -67,9 +67,9 @@ type archive struct {
 	rollout *rollout
 	options connect.Options
 
-	histories memo[history]             // by machine
-	matched   memo[[]history]           // one value
-	rewrites  memo[[]scripting.Rewrite] // by hash
+	histories memo[history]   // by machine
+	matched   memo[[]history] // one value
+	outlines  memo[outline]   // by hash
 }
 
 func newArchive(o connect.Options, r *rollout) *archive { return &archive{rollout: r, options: o} }
@@ -182,9 +182,9 @@ func distinct(all []history) (firsts []history) {
 	return firsts
 }
 
-// rewritesOf returns the functions convert and migrate of a script.
-func (a *archive) rewritesOf(ctx context.Context, k keptScript) ([]scripting.Rewrite, error) {
-	return a.rewrites.get(k.hash, func() ([]scripting.Rewrite, error) {
+// outlineOf returns the functions and the rewrites of a script.
+func (a *archive) outlineOf(ctx context.Context, k keptScript) (outline, error) {
+	return a.outlines.get(k.hash, func() (outline, error) {
 		var source string
 		err := a.ask(k.machine, func(s session) (err error) {
 			if k.isRunning { // nodes of all releases answer this
@@ -198,15 +198,15 @@ func (a *archive) rewritesOf(ctx context.Context, k keptScript) ([]scripting.Rew
 			return err
 		})
 		if err != nil {
-			return nil, err
+			return outline{}, err
 		}
 		m, err := scripting.New(scripting.Source{Name: k.name + ".lua", Text: []byte(source)},
 			scripting.Config{Readers: 1, Language: k.language})
 		if err != nil {
-			return nil, err
+			return outline{}, err
 		}
 		defer m.Close()
-		return m.Rewrites(), nil
+		return outline{functions: m.Functions(), rewrites: m.Rewrites()}, nil
 	})
 }
 

@@ -463,7 +463,11 @@ func (w *world) snapshot(name string) []byte {
 }
 
 func (w *world) backUp() {
-	w.backups = append(w.backups, w.backupOf(draw(w, w.tenants())))
+	name := draw(w, w.tenants())
+	if name == w.spoiled { // the model does not know its amounts
+		name = w.tenants()[0]
+	}
+	w.backups = append(w.backups, w.backupOf(name))
 }
 
 func (w *world) backupOf(name string) backup {
@@ -523,6 +527,8 @@ func (w *world) load(b backup) {
 	w.tell("%s is restored on %v", b.name, b.release)
 	w.Add(w.t, b.name, w.template, b.release.source, directory.Ready)
 	w.must(w.Machine(b.name).Restore(bytes.NewReader(b.snapshot)))
+	running, _ := w.Machine(b.name).Running()
+	w.MarkRestored(max(running.Index, 1))
 	w.amounts[b.name] = maps.Clone(b.amounts)
 }
 

@@ -34,7 +34,9 @@ const (
 )
 
 // failedSeeds have failed once, and run with the usual ones.
-var failedSeeds = []uint64{90300083, 123000062, 123000068, 123001128, 123101776}
+var failedSeeds = []uint64{
+	90300083, 123000062, 123000068, 123001128, 123101776, 128100039, 128100206,
+}
 
 // wantedEvents must each occur within usualSeeds, so that refusing everything does not pass.
 var wantedEvents = []string{

@@ -19,16 +19,19 @@ const maxNamed = 3
 
 // findFork sets the strays, which are the scripts that the machine has run since it has left the
 // history of the template, and the base. A machine that was created with a stray has no base of its
-// own, and gets the template's.
+// own, and gets the template's. If the template has not kept that either, the base is only a number.
 func (j *jump) findFork() {
 	at := slices.IndexFunc(j.own, func(k keptScript) bool {
 		return len(j.template) == 0 || j.template.has(k.hash) ||
-			k.version <= j.template[len(j.template)-1].version
+			k.version < j.template[len(j.template)-1].version
 	})
-	if at >= 0 {
+	switch below := j.own[len(j.own)-1].version - 1; {
+	case at >= 0:
 		j.strays, j.base = j.own[:at], j.own[at]
-	} else {
-		j.strays, j.base = j.own, j.template.upTo(j.own[len(j.own)-1].version-1)
+	case below < j.template[len(j.template)-1].version:
+		j.strays, j.base = j.own, keptScript{version: below}
+	default:
+		j.strays, j.base = j.own, j.template.upTo(below)
 	}
 }
 
@@ -68,7 +71,7 @@ func (b *rollingBack) warnOfStop(
 		return
 	}
 	advice := "if those changes were a mistake, restore an earlier backup"
-	if j.canGoBack() {
+	if j.whyNotBack(ctx) == "" {
 		advice += ", or, if they have damaged no rows, go back to a version of the template; for " +
 			"that, also run: " + j.rollbackCommand(j.base.version, m.Name)
 	}
@@ -124,19 +127,37 @@ func (j *jump) isDoneByStray(ctx context.Context, r scripting.Rewrite, k keptScr
 	})
 }
 
-// canGoBack reports whether a rollback can reach the base. It can borrow the base from the template
-// only if no version fits in between; see rollingBack.borrow.
-func (j *jump) canGoBack() bool {
-	return j.own.has(j.base.hash) || j.base.version >= j.own[len(j.own)-1].version-1
+// whyNotBack says why a rollback to the base is no remedy, or returns an empty string. A rollback
+// can borrow the base from the template only if no version fits in between; see rollingBack.borrow.
+func (j *jump) whyNotBack(ctx context.Context) string {
+	canBorrow := j.base.hash != "" && j.base.version >= j.own[len(j.own)-1].version-1
+	if !j.own.has(j.base.hash) && !canBorrow {
+		return "the machine has kept no earlier version and cannot go back"
+	}
+	if slices.ContainsFunc(j.strays, func(k keptScript) bool { return j.staysMigrated(ctx, k) }) {
+		return leavesMigrated
+	}
+	return ""
+}
+
+const leavesMigrated = "a rollback would leave the data migrated"
+
+// staysMigrated reports whether k has no function rollback, and a migrate that the base lacks.
+func (j *jump) staysMigrated(ctx context.Context, k keptScript) bool {
+	declared, _ := j.archive.outlineOf(ctx, k) // rewritesOf has warned
+	return !slices.Contains(declared.functions, "rollback") &&
+		slices.ContainsFunc(declared.rewrites, func(r scripting.Rewrite) bool {
+			isInBase := func(base scripting.Rewrite) bool { return base.Includes(r) }
+			return r.Name == "migrate" && !slices.ContainsFunc(j.rewritesOf(ctx, j.base), isInBase)
+		})
 }
 
 // adviseGoingBack returns the message that refuses a machine with strays.
 func (j *jump) adviseGoingBack(ctx context.Context, fault string) string {
 	message := fmt.Sprintf("the machine runs a version %d that %s has not run, and %s; ", j.from(),
 		j.template[0].machine, fault)
-	if !j.canGoBack() {
-		return message + "otherwise restore another backup, since the machine has kept no earlier " +
-			"version and cannot go back"
+	if why := j.whyNotBack(ctx); why != "" {
+		return message + "otherwise restore another backup, since " + why
 	}
 	back := *j
 	back.own, back.strays = history{j.base}, nil
@@ -174,7 +195,7 @@ func (j *jump) isProven(k keptScript) bool {
 
 // adviseChoice returns the advice for a way whose first version is not proven. A canary looks like
 // a tenant that was restored with a bad version, so no command of it installs that version.
-func (j *jump) adviseChoice(way []missed, when string) string {
+func (j *jump) adviseChoice(ctx context.Context, way []missed, when string) string {
 	k := way[0].keptScript
 	names, areAll := j.holders(k)
 	named := names[:min(len(names), maxNamed)]
@@ -194,9 +215,14 @@ func (j *jump) adviseChoice(way []missed, when string) string {
 	for _, target := range named {
 		rollbacks = append(rollbacks, j.rollbackCommand(k.version-1, target))
 	}
-	message := fmt.Sprintf("version %d has run on %s; if it has damaged rows, restore earlier "+
-		"backups there; otherwise, if it is a mistake or was rolled back, first run: %s; only if it is "+
-		"right and was never rolled back, %s", k.version, where, strings.Join(rollbacks, " && "), when)
+	back := "if it has damaged rows, restore earlier backups there; otherwise, if it is a mistake " +
+		"or was rolled back, first run: " + strings.Join(rollbacks, " && ")
+	if j.staysMigrated(ctx, k) {
+		back = "if it is a mistake or was rolled back, restore earlier backups there, since " +
+			leavesMigrated
+	}
+	message := fmt.Sprintf("version %d has run on %s; %s; only if it is right and was never rolled "+
+		"back, %s", k.version, where, back, when)
 	if at := slices.IndexFunc(j.others, func(h history) bool { return h.passes(k) }); at >= 0 {
 		return message + "push it from your files; " + j.others[at][0].machine + " has passed it over"
 	}

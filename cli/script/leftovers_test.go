@@ -357,3 +357,64 @@ func TestPushWarnsOfANestedFieldUnlessConvertOverwritesIt(t *testing.T) {
 		wantText(t, got.Err, "mobile is left in 1 row", want)
 	}
 }
+
+func TestPushWarnsOfStepsThatAnEarlierVersionHasRun(t *testing.T) {
+	const (
+		other   = ` rows:set("b", 1) `
+		guarded = "if from < 2 then " + eachRow + " end "
+		inRow   = "for k, n in rows:pairs() do local m = n * 100 rows:set(k, m) "
+	)
+	for name, c := range map[string]struct {
+		old, next string
+		warns     bool
+	}{
+		"same":             {eachRow, eachRow, true},
+		"step appended":    {eachRow, eachRow + other, true},
+		"step in the loop": {inRow + "end", inRow + other + "end", true},
+		"new step guarded": {eachRow, "if from < 3 then" + other + "end " + eachRow, true},
+		"guard removed":    {guarded, eachRow + other, true},
+		"second unguarded": {guarded + other, guarded + other + `rows:set("c", 1)`, true},
+		"old step guarded": {eachRow, guarded + other, false},
+		"still guarded":    {"local a " + guarded, "local a " + guarded + other, false},
+		"early return":     {eachRow, "if from > 1 then return end " + eachRow, false},
+		"flag": {eachRow, "local a if from < 2 then a = 1 end if a then " + eachRow + " end",
+			false},
+		"another step": {eachRow, other, false},
+	} {
+		for function, warning := range map[string]string{
+			"migrate": "[repeated-migrate]", "rollback": "[repeated-rollback]",
+		} {
+			f := newTenants(t, 0)
+			version := func(n int, body string) string {
+				return typedApp(n, "integer", function+" = function(from) "+body+" end,")
+			}
+			f.Add(t, "t-1", "", version(2, c.old), directory.Ready)
+			f.must(f.calls("t-1", "put", "a", "5"))
+			got := f.on("t-1", "push", script(t, version(3, c.next)), "--strict")
+			if strings.Contains(got.Err, warning) != c.warns || (got.Code == exit.Refused) != c.warns {
+				t.Errorf("%s in %s: got %+v, want a warning: %v", name, function, got, c.warns)
+			}
+		}
+	}
+}
+
+func TestRollbackRefusesAFunctionThatIsLeftOver(t *testing.T) {
+	const reverses = "rollback = function() rows:set('a', rows:get('a') / 100) end,"
+	for _, target := range []string{"t-1", "t-*"} {
+		f := newTenants(t, 0)
+		f.Add(t, "t-1", "", typedApp(1, "integer", ""), directory.Ready)
+		f.must(f.calls("t-1", "put", "a", "500"))
+		for _, version := range []int{2, 3} {
+			f.must(f.on("t-1", "push", script(t, typedApp(version, "integer", scales+reverses))))
+		}
+		for _, flags := range []string{"--to=2", "--to=2 --plan", "--to=1", "--to=1 --plan"} {
+			got := f.on(target, strings.Fields("rollback "+flags)...)
+			if got.Code != exit.Refused || !strings.Contains(got.Out, "with --skip-function") {
+				t.Fatalf("%s on %s: got %+v, want a refusal", flags, target, got)
+			}
+		}
+		f.must(f.on(target, "rollback", "--to=2", "--skip-checks", "--plan"))
+		f.must(f.on(target, "rollback", "--to=2", "--skip-function"))
+		f.must(f.on(target, "rollback", "--to=1"))
+	}
+}

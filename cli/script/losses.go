@@ -26,7 +26,8 @@ func (c *change) warnOfSource() {
 }
 
 // warnOfLosses prints what the change would lose or hold up. It is called just before the entry.
-// It refuses a migrate that would change migrated data again.
+// It refuses a migrate that would change migrated data again, and a function rollback that would
+// undo the work of the version that it goes back to.
 func (c *change) warnOfLosses(ctx context.Context) error {
 	if c.isPlanned {
 		return nil
@@ -38,6 +39,9 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 	}
 	warnings, _ := losses["warnings"].([]any)
 	notes, refusal := c.checkRepetition(ctx, data, losses)
+	if refusal == nil && c.isRollback {
+		notes, refusal = c.checkFunction(notes)
+	}
 	if refusal != nil {
 		return refusal
 	}
@@ -83,6 +87,24 @@ func (c *change) checkRepetition(ctx context.Context, query []byte, losses answe
 	}
 	return nil, &core.Failure{Code: scripting.Refused, Message: reason + "; nothing has changed; " +
 		"make migrate skip the rows that are already migrated; if it already does, add --skip-checks"}
+}
+
+// checkFunction refuses a function rollback that is left over from an earlier version. It returns
+// the notes that apply.
+func (c *change) checkFunction(notes []any) ([]any, error) {
+	isLeftOver := func(note any) bool {
+		return strings.HasSuffix(fmt.Sprint(note), " [repeated-rollback]") // the name of the warning
+	}
+	switch {
+	case c.skipsFunction:
+		return slices.DeleteFunc(notes, isLeftOver), nil
+	case c.skipsChecks || !slices.ContainsFunc(notes, isLeftOver):
+		return notes, nil
+	}
+	return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: "the function rollback " +
+		"of the running version has the steps of the previous version's, so it would undo the work of " +
+		"the previous version too; go back one version with --skip-function; if the function is right, " +
+		"add --skip-checks"}}
 }
 
 // acceptMigrated ends the checks of migrated data, after a push that has passed them.

@@ -55,17 +55,15 @@ func rollback(c *cli.Context, o connect.Options) error {
 	return target.run(c.Context, o)
 }
 
-// rollback replaces the running script by the previous one. skips leaves out its function rollback.
-// verify may refuse it, after the indexes are built.
-func (c *change) rollback(
-	ctx context.Context, running answer, skips bool, verify func() error,
-) (answer, error) {
+// rollback replaces the running script by the previous one. verify may refuse it, after the
+// indexes are built.
+func (c *change) rollback(ctx context.Context, running answer, verify func() error) (answer, error) {
 	from, err := running.hash("hash")
 	if err != nil {
 		return nil, err
 	}
 	encode := scripting.EncodeRollback
-	if skips {
+	if c.skipsFunction {
 		encode = scripting.EncodeRollbackSkipping
 	}
 	last := func() (answer, error) {
@@ -76,12 +74,12 @@ func (c *change) rollback(
 	case c.language >= stepsLanguage:
 		c.verify = verify
 		return c.run(ctx, false, func() (answer, error) {
-			if source, _ := running["source"].(string); skips {
+			if source, _ := running["source"].(string); c.skipsFunction {
 				c.warnOfSkippedFunction(source)
 			}
 			return last()
 		})
-	case skips:
+	case c.skipsFunction:
 		return nil, &core.Failure{Code: scripting.Refused, Message: "--skip-function needs a script in " +
 			"version 7 of the language; push a version with the old source instead"}
 	}

@@ -40,7 +40,7 @@ func (b *rollingBack) verify(
 	hasTypes := tried["all"] != nil
 	mayMisfit := hasTypes && (mends || trial.misfits != nil)
 	if b.rollout.isPlan || len(way) > 1 || tried["invariant"] == true || mayMisfit {
-		data, err := scripting.EncodeRollbackPlan(way, b.skips)
+		data, err := scripting.EncodeRollbackPlan(way, c.skipsFunction)
 		if report, err = c.command(ctx, data, err); errors.Is(err, core.ErrUnknownOutcome) &&
 			!b.rollout.isPlan { // nothing has changed either way
 			return nil, exit.Mark(fmt.Errorf("the check before the rollback got no answer, and nothing "+
@@ -49,14 +49,14 @@ func (b *rollingBack) verify(
 			return nil, err
 		}
 	}
-	if err := c.settleRollback(ctx, report, way, b.skips); err != nil {
+	if err := c.settleRollback(ctx, report, way, c.skipsFunction); err != nil {
 		return nil, err
 	}
-	callsFunction := tried["mends"] == true && !b.skips || report.number("steps") > 0
+	callsFunction := tried["mends"] == true && !c.skipsFunction || report.number("steps") > 0
 	if hasTypes {
 		c.recheck = &recheck{target: target, isMended: callsFunction}
 	}
-	problems := problemsOf(c, report, trial.misfits, mends && !b.skips)
+	problems := problemsOf(c, report, trial.misfits, mends && !c.skipsFunction)
 	if problems == nil {
 		return report, nil
 	}
@@ -117,7 +117,8 @@ func (c *change) checkAgain(ctx context.Context, from answer) error {
 func (c *change) towards(target scripting.Earlier) *change {
 	return &change{
 		session: c.session, options: c.options, src: target.Source, language: target.Mark(),
-		meter: progress.New(c.options.Err),
+		meter: progress.New(c.options.Err), skipsChecks: c.skipsChecks, skipsFunction: c.skipsFunction,
+		isRollback: true,
 	}
 }
 
@@ -174,7 +175,7 @@ func (b *rollingBack) planWay(
 	} else {
 		err = c.verify()
 	}
-	if source, _ := running["source"].(string); err == nil && b.skips {
+	if source, _ := running["source"].(string); err == nil && c.skipsFunction {
 		c.warnOfSkippedFunction(source)
 		for _, between := range sources[:len(sources)-1] {
 			c.warnOfSkippedFunction(string(between.Text))

@@ -22,7 +22,6 @@ import (
 // would move with each repetition.
 type rollingBack struct {
 	version, language int64
-	skips             bool   // the function rollback
 	flags             string // that name the target
 
 	rollout   *rollout
@@ -52,7 +51,8 @@ func targetFlags() []cli.Flag {
 
 // parseTarget reads targetFlags. Without a target, the rollback goes back one script.
 func parseTarget(c *cli.Context, r *rollout) (*rollingBack, error) {
-	b := &rollingBack{version: math.MaxInt64, language: math.MaxInt64, skips: c.Bool("skip-function")}
+	b := &rollingBack{version: math.MaxInt64, language: math.MaxInt64}
+	r.skipsFunction = c.Bool("skip-function")
 	b.rollout, b.kept, b.languages.lock = r, newKeptScripts(), fleet.NewLock()
 	for i, limit := range []*int64{&b.version, &b.language} {
 		flag := targetFlags()[i].Names()[0]
@@ -294,7 +294,7 @@ func (b *rollingBack) goBack(
 		if step == 0 && w.scripts != nil {
 			verify = b.verifier(ctx, c, running, w)
 		}
-		installed, err = c.rollback(ctx, running, b.skips, verify)
+		installed, err = c.rollback(ctx, running, verify)
 		if err != nil || len(w.scripts) <= 1 {
 			return installed, withWayBack(err)
 		}

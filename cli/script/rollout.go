@@ -88,17 +88,18 @@ type rollout struct {
 	fleet     *fleet.Fleet                         // nil for a machine that is named
 	directory func() (*directory.Directory, error) // of the cluster; the user may lack the right
 
-	parallel    int
-	observe     time.Duration
-	except      []string // names and patterns of machines to leave out
-	isPlan      bool
-	skipsChecks bool // failed checks are warnings
-	isRollback  bool // there are no waves, and a failure stops only the templates
-	isOfOne     bool // the machines to change must run scripts of one name
-	waits       bool // for conversions
-	waitLimit   time.Duration
-	command     string // the command line for one machine, without flags; empty: see warnOfTemplates
-	flags       string // by which advised commands reach the cluster
+	parallel      int
+	observe       time.Duration
+	except        []string // names and patterns of machines to leave out
+	isPlan        bool
+	skipsChecks   bool // failed checks are warnings
+	skipsFunction bool // the function rollback is not called
+	isRollback    bool // there are no waves, and a failure stops only the templates
+	isOfOne       bool // the machines to change must run scripts of one name
+	waits         bool // for conversions
+	waitLimit     time.Duration
+	command       string // the command line for one machine, without flags; empty: see warnOfTemplates
+	flags         string // by which advised commands reach the cluster
 
 	origins origins
 
@@ -231,7 +232,10 @@ func (r *rollout) passGate(ctx context.Context, o connect.Options) error {
 
 // newChange returns the change of the machine of o.
 func (r *rollout) newChange(s session, o connect.Options) *change {
-	return &change{session: s, options: o, skipsChecks: r.skipsChecks}
+	return &change{
+		session: s, options: o, skipsChecks: r.skipsChecks, skipsFunction: r.skipsFunction,
+		isRollback: r.isRollback,
+	}
 }
 
 // examine checks the change of a machine and, if the rollout plans, tries it. It leaves the machine

@@ -135,8 +135,8 @@ func (j *jump) checkUnfinished(ctx context.Context) error {
 		if !converts || !slices.Contains(j.c.converting, name) || j.c.skipsChecks {
 			continue
 		}
-		running, _ := j.archive.rewritesOf(ctx, j.own[0]) // the machine's warning remains
-		for _, r := range running {
+		running, _ := j.archive.outlineOf(ctx, j.own[0]) // the machine's warning remains
+		for _, r := range running.rewrites {
 			if covers, isKnown := next.Covers(r, 0, 0, 0); r.Name == next.Name && isKnown && !covers {
 				return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the rows of "+
 					"'%s' are not all converted yet, and the rest would skip %s of version %d; %s, or add "+
@@ -155,12 +155,15 @@ func (j *jump) warn(format string, args ...any) { j.c.note(fmt.Sprintf(format, a
 
 // rewritesOf returns the functions convert and migrate of a script, or warns.
 func (j *jump) rewritesOf(ctx context.Context, k keptScript) []scripting.Rewrite {
-	rewrites, err := j.archive.rewritesOf(ctx, k)
+	if k.hash == "" { // see findFork
+		return nil
+	}
+	declared, err := j.archive.outlineOf(ctx, k)
 	if err != nil && ctx.Err() == nil {
 		j.warn("version %d could not be read (%s), so the machine may skip a conversion or migration",
 			k.version, exit.BodyOf(err).Message)
 	}
-	return rewrites
+	return declared.rewrites
 }
 
 // known returns the scripts of the template above the base, and those of the other machines above
@@ -180,8 +183,18 @@ func (j *jump) known() (all []keptScript) {
 	return all
 }
 
-// warnOfShortHistory warns of unused numbers below a script whose predecessor no machine has kept.
+// warnOfShortHistory warns if the histories do not reach back to the machine: the script of its
+// backup is older than the history of the template, or there are unused numbers below a script
+// whose predecessor no machine has kept.
 func (j *jump) warnOfShortHistory() {
+	isOfBackup := j.restored != 0 && j.base.index <= j.restored
+	isOlder := len(j.strays) == 0 && !j.template.has(j.base.hash)
+	if n := len(j.template); n > 0 && isOfBackup && isOlder {
+		j.warn("the history of %s begins with version %d, and does not show whether version %d of the "+
+			"backup was rolled back, so the machine may skip a conversion or migration, or keep a wrong "+
+			"one"+gapAdvice, j.template[0].machine, j.template[n-1].version, j.from())
+		return
+	}
 	below := j.from()
 	for _, k := range j.known() {
 		isLinked := func(h history) bool { return h[:len(h)-1].has(k.hash) }
@@ -287,7 +300,7 @@ func (j *jump) judge(ctx context.Context, all []missed) error {
 		if j.isProven(way[0].keptScript) {
 			message += "if that is intended, add --skip-checks; otherwise " + when + j.advise(way)
 		} else {
-			message += j.adviseChoice(way, when)
+			message += j.adviseChoice(ctx, way, when)
 		}
 	}
 	if message != "" {

@@ -20,6 +20,7 @@ const (
 	atLeast2  = `convert = { rows = function(n) return math.max(n, 2) end },`
 	atLeast3  = `convert = { rows = function(n) return math.max(n, 3) end },`
 	migration = `migrate = function(from) if from < 2 then rows:set("a", 2) end end,`
+	takesBack = `rollback = function() rows:delete("a") rows:delete("b") end,`
 )
 
 // newLaggard returns the template model, which has run the sources in turn, and its tenant t-1,
@@ -90,9 +91,10 @@ func TestPushNoticesASkippedVersion(t *testing.T) {
 			"", ""},
 		"number used again, and tested by from": {app(2, ""), app(3, migration),
 			[]string{v1, app(2, migration)}, "would skip migrate of version 2;", ""},
-		"number used again for another migrate": {app(2, strings.Replace(migration, `"a"`, `"b"`, 1)),
-			plain, []string{v1, app(2, migration)},
-			"would keep the data changes made by migrate of version 2,", ""},
+		"number used again for another migrate": {
+			app(2, strings.Replace(migration, `"a"`, `"b"`, 1)+takesBack), plain,
+			[]string{v1, app(2, migration)}, "would keep the data changes made by migrate of version 2,", "",
+		},
 		"hot fix": {app(2, ""), plain, []string{v1, app(3, "")}, "", ""},
 		"canary":  {app(2, atLeast2), app(3, ""), []string{v1}, "", ""},
 	} {
@@ -219,7 +221,7 @@ func TestRestoredTenantIsAdvisedToGoBackFirst(t *testing.T) {
 		own        []string
 		next, want string
 	}{
-		"passed over":   {[]string{v1, app(3, migration)}, app(7, ""), back},
+		"passed over":   {[]string{v1, app(3, migration+takesBack)}, app(7, ""), back},
 		"higher number": {[]string{v1, app(6, "")}, app(7, ""), back},
 		"same number":   {[]string{v1, app(5, atLeast3)}, app(5, ""), back},
 		"no way back":   {[]string{app(4, migration)}, app(7, ""), "cannot go back"},
@@ -379,5 +381,43 @@ func TestPushNoticesASkippedConvertThatAnEarlierVersionHad(t *testing.T) {
 	got := f.on("t-*", "push", script(t, app(5, "")), "--observe=0s")
 	if got.Code != exit.Refused || !strings.Contains(got.Out, "skip convert.rows of version 4") {
 		t.Errorf("got %+v, want a refusal that names version 4", got)
+	}
+}
+
+func TestNoRollbackIsAdvisedThatLeavesDataMigrated(t *testing.T) {
+	for name, next := range map[string]string{"unfinished push": "", "number used again": app(2, "")} {
+		for function, isAdvised := range map[string]bool{"": false, takesBack: true} {
+			f := newLaggard(t, app(1, ""), app(1, ""))
+			f.Add(t, "t-2", "model", app(1, ""), directory.Ready)
+			f.mustRun("script", "push", script(t, app(2, migration+function)), "--on-machine=t-2")
+			if next != "" {
+				f.mustRun("script", "push", script(t, next), "--on-machine=model")
+			}
+			got := f.on("t-*", "push", script(t, app(3, "")), "--plan")
+			if got.Code != exit.Refused || strings.Contains(got.Out, "script rollback") != isAdvised ||
+				strings.Contains(got.Out, leavesMigrated) == isAdvised {
+				t.Errorf("%s, with %q: got %v", name, function, got)
+			}
+		}
+	}
+}
+
+func TestPushNoticesABackupAtTheEndOfTheHistory(t *testing.T) {
+	for name, c := range map[string]struct {
+		template, own    string
+		refusal, warning string
+	}{
+		"same script":       {app(2, atLeast2), app(2, atLeast2), "", ""},
+		"same functions":    {app(2, atLeast2), app(2, atLeast2) + "\n", "", ""},
+		"number used again": {app(2, ""), app(2, atLeast2), "has kept no earlier version", ""},
+		"older":             {app(3, ""), app(2, atLeast2), "", "whether version 2 of the backup"},
+	} {
+		f := newLaggard(t, c.own, c.template)
+		f.MarkRestored(100)
+		got := f.on("t-1", "push", script(t, app(4, "")), "--plan")
+		if (got.Code == exit.Refused) != (c.refusal != "") || !strings.Contains(got.Out, c.refusal) ||
+			skipWarning.MatchString(got.Err) != (c.warning != "") || !strings.Contains(got.Err, c.warning) {
+			t.Errorf("%s: got %v, want %q and %q", name, got, c.refusal, c.warning)
+		}
 	}
 }
