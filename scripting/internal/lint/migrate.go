@@ -12,9 +12,8 @@ import (
 
 const repeatedRollback = "repeated-rollback"
 
-// repeatedWork returns a warning if the migrate of later does the work of the migrate of earlier
-// again, or else if its rollback does that of the earlier rollback. A rollback that is repeated
-// together with its migrate is right. file is the main file of later.
+// repeatedWork warns of the functions migrate and rollback of later that keep the steps of those
+// of earlier. file is the main file of later.
 func repeatedWork(earlier, later Subject, file string) []*bundle.ScriptError {
 	if later.Version <= earlier.Version {
 		return nil
@@ -24,7 +23,8 @@ func repeatedWork(earlier, later Subject, file string) []*bundle.ScriptError {
 		c.warn("repeated-migrate", f.tree, f.expr, "migrate is that of version %d, or has its steps, "+
 			"which run again at this push; remove those steps, or put them under a test of its argument, "+
 			"the running version", earlier.Version)
-	} else if f, ok := c.repeats(old, script.Rollback); ok {
+	}
+	if f, ok := c.repeats(old, script.Rollback); ok {
 		c.warn(repeatedRollback, f.tree, f.expr, "rollback has the steps of that of version %d, so "+
 			"going back to version %[1]d would undo its work too; remove those steps, or put them under a "+
 			"test of its argument, the version to go back to", earlier.Version)
@@ -33,8 +33,7 @@ func repeatedWork(earlier, later Subject, file string) []*bundle.ScriptError {
 }
 
 // repeats returns the migrate or rollback of a script, if that function runs all the steps of the
-// function in old, whatever its argument is. If the function in old makes a call that does not
-// depend on its argument, only its unguarded steps count.
+// function in old, whatever its argument is.
 func (c *checker) repeats(old *checker, kind script.Kind) (_ function, ok bool) {
 	if !old.Has(kind) || !c.Has(kind) {
 		return function{}, false
@@ -44,10 +43,7 @@ func (c *checker) repeats(old *checker, kind script.Kind) (_ function, ok bool) 
 	if !hasOne || !hadOne || f.expr.ParList.HasVargs {
 		return function{}, false
 	}
-	missing := was.steps(was.unguarded())
-	if !slices.ContainsFunc(missing, is[*ast.FuncCallStmt]) {
-		missing = was.steps(was.expr.Stmts)
-	}
+	missing := was.steps(was.expr.Stmts)
 	hasSteps := len(missing) > 0
 	for _, step := range f.steps(f.unguarded()) {
 		if len(missing) > 0 && slices.Equal(f.shape(step), was.shape(missing[0])) {
@@ -60,7 +56,6 @@ func (c *checker) repeats(old *checker, kind script.Kind) (_ function, ok bool) 
 // unguarded returns the statements of a function's body that do not depend on its argument. They
 // end at a test of the argument that returns or sets a variable, and at any other use.
 func (f function) unguarded() (all []ast.Stmt) {
-	isArgument := func(node any) bool { return slices.Contains(f.params[f.expr], f.variableOf(node)) }
 	for _, s := range f.expr.Stmts {
 		affectsRest := func(node any) bool {
 			if assignment, ok := node.(*ast.AssignStmt); ok {
@@ -69,13 +64,19 @@ func (f function) unguarded() (all []ast.Stmt) {
 			return is[*ast.ReturnStmt](node) || is[*ast.GotoStmt](node)
 		}
 		switch {
-		case !slices.ContainsFunc(f.below(s), isArgument):
+		case !f.usesArgument(s):
 			all = append(all, s)
 		case !is[*ast.IfStmt](s) || slices.ContainsFunc(f.below(s), affectsRest):
 			return all
 		}
 	}
 	return all
+}
+
+func (f function) usesArgument(root any) bool {
+	return slices.ContainsFunc(f.below(root), func(node any) bool {
+		return slices.Contains(f.params[f.expr], f.variableOf(node))
+	})
 }
 
 // outlives reports whether the target of an assignment may be used after a statement.
@@ -89,16 +90,26 @@ func (t *tree) outlives(target ast.Expr, s ast.Stmt) bool {
 	})
 }
 
-// steps returns the assignments and calls among some statements, at any depth.
-func (t *tree) steps(statements []ast.Stmt) (all []any) {
+// steps returns the parts of some statements, at any depth, between which another step could be
+// inserted: assignments, calls, and the expressions of conditions and loops. It leaves out the
+// parts that use the argument or enclose a function.
+func (f function) steps(statements []ast.Stmt) (all []any) {
 	for _, s := range statements {
-		for _, node := range t.below(s) {
-			if is[*ast.AssignStmt](node) || is[*ast.LocalAssignStmt](node) || is[*ast.FuncCallStmt](node) {
+		for _, node := range f.below(s) {
+			isHead := is[ast.Expr](node) && !is[ast.Expr](f.parent(node)) && !isSimple(f.parent(node))
+			isStep := isHead || isSimple(node)
+			if isStep && !slices.ContainsFunc(f.below(node), is[*ast.FunctionExpr]) &&
+				!f.usesArgument(node) {
 				all = append(all, node)
 			}
 		}
 	}
 	return all
+}
+
+// isSimple reports whether a node is an assignment or a call as a statement.
+func isSimple(node any) bool {
+	return is[*ast.AssignStmt](node) || is[*ast.LocalAssignStmt](node) || is[*ast.FuncCallStmt](node)
 }
 
 // shape describes a node and its parts, without their lines.
