@@ -527,8 +527,10 @@ func (w *world) load(b backup) {
 	w.tell("%s is restored on %v", b.name, b.release)
 	w.Add(w.t, b.name, w.template, b.release.source, directory.Ready)
 	w.must(w.Machine(b.name).Restore(bytes.NewReader(b.snapshot)))
-	running, _ := w.Machine(b.name).Running()
-	w.MarkRestored(max(running.Index, 1))
+	if b.release.version <= w.runs(w.template).version { // the model has no advice for a canary
+		running, _ := w.Machine(b.name).Running()
+		w.MarkRestored(max(running.Index, 1))
+	}
 	w.amounts[b.name] = maps.Clone(b.amounts)
 }
 

@@ -19,7 +19,7 @@ const maxNamed = 3
 
 // findFork sets the strays, which are the scripts that the machine has run since it has left the
 // history of the template, and the base. A machine that was created with a stray has no base of its
-// own, and gets the template's. If the template has not kept that either, the base is only a number.
+// own, and gets the template's. If the template has none either, the base is only a number.
 func (j *jump) findFork() {
 	at := slices.IndexFunc(j.own, func(k keptScript) bool {
 		return len(j.template) == 0 || j.template.has(k.hash) ||

@@ -188,7 +188,8 @@ func TestRollbackOfAnAcceptedPushResumesTheTrials(t *testing.T) {
 		f.must(f.on("t-1", "rollback"))
 		f.wantRepetition(target, typedApp(3, "integer", scales+reverses), "changes 'rows'")
 		always := "migrate = function() " + eachRow + " end,"
-		f.wantRepetition(target, typedApp(4, "integer", always+reverses), "")
+		deliberately := "\n-- tidelock: ignore repeated-rollback\n" + reverses
+		f.wantRepetition(target, typedApp(4, "integer", always+deliberately), "")
 		f.must(f.on("t-1", "rollback", "--to=1"))
 		f.wantRepetition(target, typedApp(5, "integer", scales), "changes 'rows'")
 	}
@@ -360,23 +361,27 @@ func TestPushWarnsOfANestedFieldUnlessConvertOverwritesIt(t *testing.T) {
 
 func TestPushWarnsOfStepsThatAnEarlierVersionHasRun(t *testing.T) {
 	const (
-		other   = ` rows:set("b", 1) `
-		guarded = "if from < 2 then " + eachRow + " end "
-		inRow   = "for k, n in rows:pairs() do local m = n * 100 rows:set(k, m) "
+		other    = ` rows:set("b", 1) `
+		guarded  = "if from < 2 then " + eachRow + " end "
+		callback = "local function run(f) f() end run(function() " + eachRow + " "
+		deletes  = "for k, n in rows:pairs() do if n == 1 then rows:delete(k) end end"
+		inRow    = "for k, n in rows:pairs() do local m = n * 100 rows:set(k, m) "
 	)
 	for name, c := range map[string]struct {
 		old, next string
 		warns     bool
 	}{
-		"same":             {eachRow, eachRow, true},
-		"step appended":    {eachRow, eachRow + other, true},
-		"step in the loop": {inRow + "end", inRow + other + "end", true},
-		"new step guarded": {eachRow, "if from < 3 then" + other + "end " + eachRow, true},
-		"guard removed":    {guarded, eachRow + other, true},
-		"second unguarded": {guarded + other, guarded + other + `rows:set("c", 1)`, true},
-		"old step guarded": {eachRow, guarded + other, false},
-		"still guarded":    {"local a " + guarded, "local a " + guarded + other, false},
-		"early return":     {eachRow, "if from > 1 then return end " + eachRow, false},
+		"same":               {eachRow, eachRow, true},
+		"step appended":      {eachRow, eachRow + other, true},
+		"step in the loop":   {inRow + "end", inRow + other + "end", true},
+		"new step guarded":   {eachRow, "if from < 3 then" + other + "end " + eachRow, true},
+		"guard removed":      {guarded, eachRow + other, true},
+		"step in a callback": {callback + "end)", callback + other + "end)", true},
+		"shared call":        {guarded + other, guarded + other, false},
+		"other condition":    {deletes, strings.Replace(deletes, "== 1", "== 2", 1), false},
+		"old step guarded":   {eachRow, guarded + other, false},
+		"still guarded":      {"local a " + guarded, "local a " + guarded + other, false},
+		"early return":       {eachRow, "if from > 1 then return end " + eachRow, false},
 		"flag": {eachRow, "local a if from < 2 then a = 1 end if a then " + eachRow + " end",
 			false},
 		"another step": {eachRow, other, false},
@@ -409,7 +414,7 @@ func TestRollbackRefusesAFunctionThatIsLeftOver(t *testing.T) {
 		}
 		for _, flags := range []string{"--to=2", "--to=2 --plan", "--to=1", "--to=1 --plan"} {
 			got := f.on(target, strings.Fields("rollback "+flags)...)
-			if got.Code != exit.Refused || !strings.Contains(got.Out, "with --skip-function") {
+			if got.Code != exit.Refused || !strings.Contains(got.Out, "--to 2 --skip-function") {
 				t.Fatalf("%s on %s: got %+v, want a refusal", flags, target, got)
 			}
 		}

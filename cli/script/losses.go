@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/migrated"
+	"github.com/tidelock-raft/tidelock/cli/internal/prose"
 	"github.com/tidelock-raft/tidelock/cli/internal/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -39,7 +40,7 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 	}
 	warnings, _ := losses["warnings"].([]any)
 	notes, refusal := c.checkRepetition(ctx, data, losses)
-	if refusal == nil && c.isRollback {
+	if refusal == nil && c.leaves != 0 {
 		notes, refusal = c.checkFunction(notes)
 	}
 	if refusal != nil {
@@ -101,10 +102,13 @@ func (c *change) checkFunction(notes []any) ([]any, error) {
 	case c.skipsChecks || !slices.ContainsFunc(notes, isLeftOver):
 		return notes, nil
 	}
-	return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: "the function rollback " +
-		"of the running version has the steps of the previous version's, so it would undo the work of " +
-		"the previous version too; go back one version with --skip-function; if the function is right, " +
-		"add --skip-checks"}}
+	return nil, &refusal{prose.Refusal(scripting.Refused, fmt.Sprintf("version %d runs, and its "+
+		"function rollback would undo the work of the version before it too, whose steps it has kept",
+		c.leaves),
+		fmt.Sprintf("if version %d has rewritten no data, go back only one version, with --to %d "+
+			"--skip-function", c.leaves, c.leaves-1),
+		"otherwise push a mended version, and do not go back",
+		"if the function is right, add --skip-checks")}
 }
 
 // acceptMigrated ends the checks of migrated data, after a push that has passed them.

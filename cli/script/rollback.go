@@ -57,11 +57,14 @@ func rollback(c *cli.Context, o connect.Options) error {
 
 // rollback replaces the running script by the previous one. verify may refuse it, after the
 // indexes are built.
-func (c *change) rollback(ctx context.Context, running answer, verify func() error) (answer, error) {
+func (c *change) rollback(
+	ctx context.Context, running answer, verify func() error,
+) (answer, error) {
 	from, err := running.hash("hash")
 	if err != nil {
 		return nil, err
 	}
+	c.leaves = running.number("version")
 	encode := scripting.EncodeRollback
 	if c.skipsFunction {
 		encode = scripting.EncodeRollbackSkipping

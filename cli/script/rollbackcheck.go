@@ -117,8 +117,7 @@ func (c *change) checkAgain(ctx context.Context, from answer) error {
 func (c *change) towards(target scripting.Earlier) *change {
 	return &change{
 		session: c.session, options: c.options, src: target.Source, language: target.Mark(),
-		meter: progress.New(c.options.Err), skipsChecks: c.skipsChecks, skipsFunction: c.skipsFunction,
-		isRollback: true,
+		meter: progress.New(c.options.Err),
 	}
 }
 
@@ -168,7 +167,7 @@ func (b *rollingBack) planWay(
 		report, err = b.verify(ctx, c, sources)
 		return err
 	}
-	c.language = uint32(running.number("language"))
+	c.language, c.leaves = uint32(running.number("language")), running.number("version")
 	hasBuilds := w.own > 0 && c.language >= stepsLanguage
 	if hasBuilds {
 		report, err = c.run(ctx, true, func() (answer, error) { return report, nil })
@@ -185,6 +184,7 @@ func (b *rollingBack) planWay(
 		return report, err
 	}
 	all := c.towards(sources[len(sources)-1])
+	all.leaves, all.skipsChecks, all.skipsFunction = c.leaves, c.skipsChecks, c.skipsFunction
 	err = all.warnOfLosses(ctx)
 	c.notes = append(c.notes, all.notes...)
 	return report, err

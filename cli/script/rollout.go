@@ -232,10 +232,7 @@ func (r *rollout) passGate(ctx context.Context, o connect.Options) error {
 
 // newChange returns the change of the machine of o.
 func (r *rollout) newChange(s session, o connect.Options) *change {
-	return &change{
-		session: s, options: o, skipsChecks: r.skipsChecks, skipsFunction: r.skipsFunction,
-		isRollback: r.isRollback,
-	}
+	return &change{session: s, options: o, skipsChecks: r.skipsChecks, skipsFunction: r.skipsFunction}
 }
 
 // examine checks the change of a machine and, if the rollout plans, tries it. It leaves the machine

@@ -18,8 +18,7 @@ import (
 const awaitAdvice = "wait until script show lists no conversion"
 
 // gapAdvice ends a warning that the versions which a machine leaves out are not all known.
-const gapAdvice = "; this does not stop the push, so check that the new script also does the " +
-	"work of any versions in between"
+const gapAdvice = "; check that the new script also does the work of any versions in between"
 
 // jump is the push of a new version to one machine, seen against the histories of its template and
 // of the machines that match the pattern. A rollback takes a version out of a history, so one that
@@ -191,8 +190,8 @@ func (j *jump) warnOfShortHistory() {
 	isOlder := len(j.strays) == 0 && !j.template.has(j.base.hash)
 	if n := len(j.template); n > 0 && isOfBackup && isOlder {
 		j.warn("the history of %s begins with version %d, and does not show whether version %d of the "+
-			"backup was rolled back, so the machine may skip a conversion or migration, or keep a wrong "+
-			"one"+gapAdvice, j.template[0].machine, j.template[n-1].version, j.from())
+			"backup was rolled back; if it was, restore another backup; if not, the machine may skip a "+
+			"conversion or migration"+gapAdvice, j.template[0].machine, j.template[n-1].version, j.from())
 		return
 	}
 	below := j.from()

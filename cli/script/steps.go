@@ -32,9 +32,9 @@ type change struct {
 	language uint32
 	options  connect.Options // progress is written to Err
 
-	skipsChecks   bool // --skip-checks: a check that fails only warns
-	skipsFunction bool // --skip-function
-	isRollback    bool
+	skipsChecks   bool  // --skip-checks: a check that fails only warns
+	skipsFunction bool  // --skip-function
+	leaves        int64 // the version that a rollback goes back from; zero: it is no rollback
 	// verify may refuse a rollback, after the indexes are built and before any warning of what the
 	// rollback does. It is nil for a push.
 	verify func() error
