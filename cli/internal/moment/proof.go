@@ -67,7 +67,9 @@ func newProof(spans []Span, from core.Index) (p proof) {
 // been repaired since. After the moment it does not, because a wrong row may have been deleted.
 //
 // A difference is final for a script, whose log fixes its state. Another machine may have changed
-// its digest since, unless the kind of the digest rules that out.
+// its digest since, unless the kind of the digest rules that out. A difference is also final once
+// the replay has passed the first list of commands, because a call before that list may have been
+// refused then, and have run now.
 func (p *proof) compare(at *Player) {
 	for ; len(p.digests) > 0 && p.digests[0].Index <= at.At.Index; p.digests = p.digests[1:] {
 		want := p.digests[0]
@@ -82,11 +84,15 @@ func (p *proof) compare(at *Player) {
 		if got == want.Sum {
 			p.matched = want
 		} else if p.differs == nil {
+			next, hasUnchecked := "use the binary and the libraries of its nodes", at.CheckedFrom() != 0
+			if hasUnchecked {
+				next = fmt.Sprintf("this binary may have run a call that the cluster refused before it "+
+					"checked commands; use the binary that the nodes ran at entry %d", at.CheckedFrom())
+			}
 			p.differs = exit.Mark(fmt.Errorf("the replay has the digest %d after entry %d, but the "+
-				"cluster had %d; use the binary and the libraries of its nodes", got, want.Index,
-				want.Sum), ErrDiffers)
+				"cluster had %d; %s", got, want.Index, want.Sum, next), ErrDiffers)
 			isFixedByLog := at.lua != nil && want.Kind != DigestOwn
-			p.isFinal = want.Kind == DigestState || isFixedByLog
+			p.isFinal = want.Kind == DigestState || isFixedByLog || hasUnchecked
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	_ "github.com/tidelock-raft/tidelock/plugins/minimal"
 )
 
@@ -106,6 +107,28 @@ func TestReplayIsComparedWithTheDigestsAroundItsMoment(t *testing.T) {
 			!strings.Contains(said.String(), c.want) || c.want == "" && said.Len() > 0 {
 			t.Errorf("%+v: got a proof at %d, %q", c, got.Proof, &said)
 		}
+	}
+}
+
+func TestDifferenceIsFinalAfterCallsThatNoListHasChecked(t *testing.T) {
+	s := span(0, 30, 0)
+	s.Digests = []Digest{{20, 1, DigestOwn}} // which otherwise only warns
+	empty := s.Entries
+	s.Entries = func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error) {
+		dst, err := empty(dst, lo, hi)
+		switch e := &dst[len(dst)-1]; lo {
+		case 3:
+			e.Kind, e.Data = core.EntryCommand, []byte("\x91\xa5bonus")
+		case 5:
+			stamp := access.Stamp{Content: access.OfCommands, User: access.NodeUser}
+			e.Kind = core.EntrySession
+			e.Data = append(stamp.Append(nil), access.Encode(core.CommandList{Number: 1})...)
+		}
+		return dst, err
+	}
+	_, err := Save(t.Context(), io.Discard, []Span{s}, Moment{IsLatest: true}, Options{})
+	if !errors.Is(err, ErrDiffers) || !strings.Contains(err.Error(), "the nodes ran at entry 5") {
+		t.Errorf("got %v", err)
 	}
 }
 
