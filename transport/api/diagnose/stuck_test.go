@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -115,4 +116,23 @@ func TestDropWaitsForDeadLearnersBelowLevel8(t *testing.T) {
 	wantText(t, h, "learner_gone", "machine drop", "cluster remove 4 5")
 	h.changed(1, directory.Dropped, time.Second).Settled = 1
 	wantText(t, h, "down", "cluster remove 4", "cluster remove 5")
+}
+
+func TestNoUpgradeIsAdvisedWhileALearnerIsGone(t *testing.T) {
+	for learners, want := range []bool{true, false} {
+		h := withDeadLearners(learners)
+		placed(h.nodes)
+		h.atLevel(core.NewestFeatureLevel() - 1)
+		for _, n := range h.nodes {
+			for i := range n.Group().Members {
+				m := &n.Group().Members[i]
+				m.FeatureLevel, m.NewestLevel = core.NewestFeatureLevel()-1, core.NewestFeatureLevel()
+			}
+		}
+		findings := h.view().checkedReport().Findings
+		got := slices.ContainsFunc(findings, func(f Finding) bool { return f.Cause == "not_upgraded" })
+		if got != want {
+			t.Errorf("%d silent learners: got %+v", learners, findings)
+		}
+	}
 }

@@ -129,9 +129,9 @@ var causeNotUpgraded = declareCause(cause{
 
 // notUpgraded detects a cluster that counts votes by node although all members can count them by
 // disk. An earlier version started it, or it was restored from a backup. Other clusters may be
-// below a later feature level.
+// below a later feature level. An upgrade needs an answer of every member, also of a departed one.
 func notUpgraded(v *View) []Finding {
-	if v.Leader == nil {
+	if v.Leader == nil || len(v.gone) > 0 {
 		return nil
 	}
 	if v.votesByDisk || len(v.Voters) < 2 {
