@@ -206,6 +206,9 @@ func probe(ctx context.Context, o Options) (err error) {
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s is not %s: %s", url, state, reasons(response))
+		if response.StatusCode == http.StatusBadRequest && o.Cert == "" {
+			err = fmt.Errorf("%w; if the server has TLS, pass its --config", err)
+		}
 		return exit.Mark(err, exit.ErrUnhealthy)
 	}
 	_, err = quote.Fprintf(o.Out, "OK %s is %s\n", url, state)

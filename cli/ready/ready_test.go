@@ -49,6 +49,7 @@ func TestExitCodeSaysWhetherTheServerIsReady(t *testing.T) {
 	expect(t, exit.Unhealthy, "is not ready: a; b",
 		serve(t, 503, `{"checks":[{"message":"a"},{"ok":true},{"message":"b"}]}`))
 	expect(t, exit.Unhealthy, "502 Bad Gateway", serve(t, 502, "<html>"))
+	expect(t, exit.Unhealthy, "if the server has TLS", serve(t, 400, ""))
 	expect(t, exit.Unavailable, "does not answer", serve(t, 0, ""))
 	expect(t, exit.Usage, "is not host:port", "localhost")
 	expect(t, exit.Usage, "wrong number", "a", "b")
