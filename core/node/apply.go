@@ -79,11 +79,11 @@ func (m *machine) applyPart(entries []core.Entry, calls []engine.Call, mayWait b
 }
 
 // checkLister returns core.ErrLacksCommand if the cluster checks commands that the machine does not
-// list. Such a replica would stop at the next call, so it must not count as healthy until then.
+// list. Such a replica would stop at the next call. It stops now, so that it passes no gate.
 func (m *machine) checkLister() error {
 	if list := m.sm.Commands(); list != nil && m.contract.CommandLister == nil {
 		return fmt.Errorf("%w: the cluster checks the commands of %s, but the machine of this binary "+
-			"does not list its commands; run a binary whose machine implements core.CommandLister",
+			"does not list its commands; run one that implements core.CommandLister",
 			core.ErrLacksCommand, list.Machine)
 	}
 	return nil
@@ -108,7 +108,7 @@ func (m *machine) applyCommands(commands []core.Entry, mayWait bool) error {
 		if n := len(results) - done; err == nil && n != applied {
 			err = fmt.Errorf("machine returned %d results for %d commands", n, applied)
 		}
-		if err = cmp.Or(m.checkLister(), err); err != nil {
+		if err = cmp.Or(err, m.checkLister()); err != nil {
 			first, last := some[0].Position, some[len(some)-1].Position
 			return fmt.Errorf("apply entries %v to %v: %w", first, last, err)
 		}

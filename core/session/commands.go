@@ -74,7 +74,7 @@ func (m *Machine) applyEnabled(c *core.CommandList) (results []core.Result, err 
 	lister := m.contract.CommandLister
 	if lister == nil {
 		return nil, fmt.Errorf("%w: the cluster checks the commands of %s, but the machine of this "+
-			"binary does not list its commands; run the binary that the other nodes run",
+			"binary does not list its commands; run one that implements core.CommandLister",
 			core.ErrLacksCommand, c.Machine)
 	}
 	results, lo := m.results[:0], 0

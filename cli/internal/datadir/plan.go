@@ -186,7 +186,8 @@ func (v *recovery) commands() []string {
 }
 
 // starts returns the steps that start the survivors and replace the lost nodes. A directory that
-// is not in the data path of a node with discovery may have been moved, so it gets both kinds.
+// is not in the data path of a node with discovery may have been moved, so it gets the steps
+// with and without --discover.
 func (v *recovery) starts() (list []string) {
 	const withDiscovery = "take the lost hosts out of the DNS name, and start the survivors with " +
 		"their usual command; empty nodes then join by themselves"
