@@ -94,7 +94,7 @@ var (
 	})
 	_ = declareCause(cause{
 		name: "unreadable", severity: errorOrWarning, subject: subjectDamage,
-		page: "docs/operate/recover.md#damaged-files",
+		page:    "docs/operate/recover.md#damaged-files",
 		meaning: "The directory of `--data` cannot be read.",
 	})
 )

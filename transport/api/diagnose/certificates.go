@@ -13,7 +13,7 @@ import (
 var (
 	causeWrongCertificate = declareCause(cause{
 		name: "wrong_certificate", severity: errorOrWarning, subject: subjectNetwork,
-		page: "docs/operate/tls.md",
+		page:    "docs/operate/tls.md",
 		meaning: "A node or this client refuses a certificate.",
 	})
 	causeCertificateEnds = declareCause(cause{

@@ -11,7 +11,7 @@ var causeNotServing = declareCause(cause{
 	name: "not_serving", severity: errorOrWarning, subject: subjectNodes,
 	page:           "docs/operate/monitor.md#status-and-logs",
 	sparesReplicas: true,
-	meaning: "A node has logged why its script, an API or its routes do not work.",
+	meaning:        "A node has logged why its script, an API or its routes do not work.",
 })
 
 // notServing detects the parts of nodes that have logged why they do not work.

@@ -51,7 +51,7 @@ func differ(a, b core.HistoryID) bool { return a != 0 && b != 0 && a != b }
 var (
 	causeWrongCluster = declareCause(cause{
 		name: "wrong_cluster", severity: errorOrWarning, subject: subjectMembers,
-		page: "docs/operate/recover.md#split-brain-two-histories",
+		page:    "docs/operate/recover.md#split-brain-two-histories",
 		meaning: "A node has another `--cluster`.",
 	})
 	causeOtherHistory = declareCause(cause{

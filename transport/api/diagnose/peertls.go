@@ -50,7 +50,7 @@ func (o *brokenLink) lacksTLS() bool {
 
 var causeTLSMismatch = declareCause(cause{
 	name: "tls_mismatch", severity: errorOrWarning, subject: subjectNetwork,
-	page: "docs/operate/tls.md#turn-it-on-in-a-running-cluster",
+	page:    "docs/operate/tls.md#turn-it-on-in-a-running-cluster",
 	meaning: "Only one side of a connection has TLS.",
 })
 

@@ -13,7 +13,7 @@ const foundingVoters = 3
 
 var causeWaiting = declareCause(cause{
 	name: "waiting", severity: errorOrWarning, subject: subjectMembers,
-	page: "docs/operate/deploy.md#empty-volumes",
+	page:    "docs/operate/deploy.md#empty-volumes",
 	meaning: "A node with `--discover` has no data, and has not joined a cluster.",
 })
 
