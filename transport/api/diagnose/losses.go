@@ -163,13 +163,11 @@ func (a adviser) adviseToRemove(id core.NodeID) {
 	gone := slices.DeleteFunc(v.onlyOn(union(ids(v.silent()), id)), func(name string) bool {
 		return !slices.Contains(dependent, name)
 	})
+	remove := run("raft-client cluster remove %d --force", id) // released programs expect one step
 	if len(gone) > 0 {
-		r.LosesAll, r.Steps = gone, []Step{v.checkBackup()}
+		r.LosesAll, remove = gone, remove.saying("%s; then run", v.checkBackup().line(nil))
 	}
-	if slices.Equal(gone, dependent) {
-		r.Loses = &Loss{Machines: gone}
-	}
-	r.Steps = append(r.Steps, run("raft-client cluster remove %d --force", id))
+	r.Steps = []Step{remove}
 	a.finding.Advise(r)
 }
 

@@ -238,7 +238,10 @@ func (r Remedy) lines() (list []string) {
 	lead := ""
 	switch {
 	case r.LosesAll != nil && r.If != nil && r.Loses != nil && r.Loses.Nodes != nil:
-		what := quote.Sprintf("all data of %s, and %s", machineNames(r.LosesAll), r.Loses.text())
+		what := quote.Sprintf("all data of %s", machineNames(r.LosesAll))
+		if !slices.Equal(r.LosesAll, r.Loses.Machines) {
+			what += ", and " + r.Loses.text()
+		}
 		list, lead = []string{"if " + r.If.Text + " (this gives up " + what + "):"}, "  "
 	case r.losesOnlyRecentWrites():
 		what := "recent writes"
