@@ -16,7 +16,7 @@ func TestReleasedDataChangesLanguage(t *testing.T) {
 	dir := filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal")
 	c := released(t, dir, "wal")
 	c.Client(t, "script", "push", corpus3(t, dir)).Want(t, exit.OK, "OK version=3")
-	c.Client(t, "script", "upgrade").Want(t, exit.Refused, "raft-client cluster upgrade")
+	c.Client(t, "script", "upgrade").Want(t, exit.Refused, " cluster upgrade must run first")
 	c.upgrade(t)
 
 	y := newTally(t, c)
