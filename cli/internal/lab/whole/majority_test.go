@@ -158,8 +158,8 @@ func TestMinorityWithoutRoomStallsAndCatchesUp(t *testing.T) {
 				if got, err := h.QueryOn(3, h.name, "has", "passed on"); got != true {
 					t.Errorf("a query at the stalled replica: got %v, %v", got, err)
 				}
-				operator(h.hosting).says("123", "cluster why", "the "+c.lack+" of node 3 has no free "+
-					"capacity, so its replica")
+				operator(h.hosting).says("123", "cluster why", "the "+c.lack+" of node 3 is full, so "+
+					"its replica")
 				operator(h.hosting).says("123", "cluster why", "tolerates 0 failures")
 				switch {
 				case !c.getsRoom:
