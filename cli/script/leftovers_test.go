@@ -418,6 +418,14 @@ func TestRollbackRefusesAFunctionThatIsLeftOver(t *testing.T) {
 				t.Fatalf("%s on %s: got %+v, want a refusal", flags, target, got)
 			}
 		}
+		f.must(f.on("t-1", "push", script(t, typedApp(4, "integer", ""))))
+		for _, flags := range []string{"--to=2 --plan", "--to=1", "--to=2"} {
+			got := f.on(target, strings.Fields("rollback "+flags)...)
+			if got.Code != exit.Refused || !strings.Contains(got.Out, "--to 3, and then --to 2 --skip") {
+				t.Fatalf("%s through version 3 on %s: got %+v, want a refusal", flags, target, got)
+			}
+		}
+		f.must(f.on(target, "rollback", "--to=3"))
 		f.must(f.on(target, "rollback", "--to=2", "--skip-checks", "--plan"))
 		f.must(f.on(target, "rollback", "--to=2", "--skip-function"))
 		f.must(f.on(target, "rollback", "--to=1"))

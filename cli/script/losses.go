@@ -11,7 +11,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/migrated"
-	"github.com/tidelock-raft/tidelock/cli/internal/prose"
 	"github.com/tidelock-raft/tidelock/cli/internal/source"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -88,27 +87,6 @@ func (c *change) checkRepetition(ctx context.Context, query []byte, losses answe
 	}
 	return nil, &core.Failure{Code: scripting.Refused, Message: reason + "; nothing has changed; " +
 		"make migrate skip the rows that are already migrated; if it already does, add --skip-checks"}
-}
-
-// checkFunction refuses a function rollback that is left over from an earlier version. It returns
-// the notes that apply.
-func (c *change) checkFunction(notes []any) ([]any, error) {
-	isLeftOver := func(note any) bool {
-		return strings.HasSuffix(fmt.Sprint(note), " [repeated-rollback]") // the name of the warning
-	}
-	switch {
-	case c.skipsFunction:
-		return slices.DeleteFunc(notes, isLeftOver), nil
-	case c.skipsChecks || !slices.ContainsFunc(notes, isLeftOver):
-		return notes, nil
-	}
-	return nil, &refusal{prose.Refusal(scripting.Refused, fmt.Sprintf("version %d runs, and its "+
-		"function rollback would undo the work of the version before it too, whose steps it has kept",
-		c.leaves),
-		fmt.Sprintf("if version %d has rewritten no data, go back only one version, with --to %d "+
-			"--skip-function", c.leaves, c.leaves-1),
-		"otherwise push a mended version, and do not go back",
-		"if the function is right, add --skip-checks")}
 }
 
 // acceptMigrated ends the checks of migrated data, after a push that has passed them.

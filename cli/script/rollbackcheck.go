@@ -23,12 +23,15 @@ const earlierLanguage = 12
 const needsEarlier = "needs the permission cluster:status and feature level 8: run release 0.8 " +
 	"or later on all nodes, and then raft-client cluster upgrade"
 
-// verify refuses a rollback along a way if it would leave rows that do not fit the last version, or
-// break its invariant. Rows need not fit the versions in between. It returns the report of a plan,
-// which may be nil unless the command only plans.
+// verify refuses a rollback along a way if it would pass a left-over function, leave rows that do
+// not fit the last version, or break its invariant. Rows need not fit the versions in between. It
+// returns the report of a plan, which may be nil unless the command only plans.
 func (b *rollingBack) verify(
 	ctx context.Context, c *change, way []scripting.Earlier,
 ) (report answer, err error) {
+	if err := c.checkFunctionsBetween(way); err != nil {
+		return nil, err
+	}
 	target := way[len(way)-1]
 	trial := c.towards(target)
 	tried, err := trial.tryRows(ctx)
