@@ -431,3 +431,37 @@ func TestRollbackRefusesAFunctionThatIsLeftOver(t *testing.T) {
 		f.must(f.on(target, "rollback", "--to=1"))
 	}
 }
+
+func TestRollbackComparesEachFunctionWithThatOfThePreviousVersion(t *testing.T) {
+	const reverses = "rollback = function() rows:set('a', rows:get('a') / 100) end,"
+	for name, c := range map[string]struct {
+		versions []string // from 2 on
+		refusal  string
+	}{
+		"needed again":  {[]string{reverses, "", reverses}, ""},
+		"kept twice":    {[]string{reverses, reverses, reverses}, "version 4 runs"},
+		"kept in three": {[]string{reverses, reverses, ""}, "version 3 is on the way back"},
+		"kept in four":  {[]string{"", reverses, reverses}, "version 4 runs"},
+	} {
+		f := newTenants(t, 0)
+		f.Add(t, "t-1", "", typedApp(1, "integer", ""), directory.Ready)
+		f.must(f.calls("t-1", "put", "a", "50000"))
+		for i, functions := range c.versions {
+			f.must(f.on("t-1", "push", script(t, typedApp(i+2, "integer", functions))))
+		}
+		f.Add(t, "t-2", "t-1", typedApp(4, "integer", c.versions[2]), directory.Ready)
+		f.must(f.calls("t-2", "put", "a", "50000"))
+		for _, flags := range []string{"--to=2 --plan", "--to=1 --plan", "--to=1"} {
+			for _, target := range []string{"t-2", "t-1"} { // t-2 borrows its history
+				got := f.on(target, strings.Fields("rollback "+flags)...)
+				isRight := got.Code == exit.Refused && strings.Contains(got.Out, c.refusal)
+				if c.refusal == "" {
+					isRight = got.Code == 0 && !strings.Contains(got.Err, "repeated-rollback")
+				}
+				if !isRight {
+					t.Errorf("%s: %s on %s: got %+v, want the refusal %q", name, flags, target, got, c.refusal)
+				}
+			}
+		}
+	}
+}

@@ -27,9 +27,9 @@ const needsEarlier = "needs the permission cluster:status and feature level 8: r
 // not fit the last version, or break its invariant. Rows need not fit the versions in between. It
 // returns the report of a plan, which may be nil unless the command only plans.
 func (b *rollingBack) verify(
-	ctx context.Context, c *change, way []scripting.Earlier,
+	ctx context.Context, c *change, running answer, way []scripting.Earlier,
 ) (report answer, err error) {
-	if err := c.checkFunctionsBetween(way); err != nil {
+	if err := c.checkFunctions(running, way); err != nil {
 		return nil, err
 	}
 	target := way[len(way)-1]
@@ -90,7 +90,7 @@ type recheck struct {
 
 // checkAgain warns of the rows that do not fit after a rollback from a script.
 func (c *change) checkAgain(ctx context.Context, from answer) error {
-	replaced := scripting.Earlier{Source: sourceOf(from), Language: uint32(from.number("language"))}
+	replaced := earlierOf(from)
 	trial := c.towards(c.recheck.target)
 	defer trial.meter.Clear()
 	var read int64
@@ -114,6 +114,11 @@ func (c *change) checkAgain(ctx context.Context, from answer) error {
 		}
 	}
 	return nil
+}
+
+// earlierOf returns the source and the language of a running script.
+func earlierOf(running answer) scripting.Earlier {
+	return scripting.Earlier{Source: sourceOf(running), Language: uint32(running.number("language"))}
 }
 
 // towards returns a change whose queries are about a rollback to a version.
@@ -167,7 +172,7 @@ func (b *rollingBack) planWay(
 		return nil, err
 	}
 	c.verify = func() (err error) {
-		report, err = b.verify(ctx, c, sources)
+		report, err = b.verify(ctx, c, running, sources)
 		return err
 	}
 	c.language, c.leaves = uint32(running.number("language")), running.number("version")
@@ -187,7 +192,8 @@ func (b *rollingBack) planWay(
 		return report, err
 	}
 	all := c.towards(sources[len(sources)-1])
-	all.leaves, all.skipsChecks, all.skipsFunction = c.leaves, c.skipsChecks, c.skipsFunction
+	all.leaves, all.skipsChecks = c.leaves, c.skipsChecks
+	all.skipsFunction = c.skipsFunction || len(sources) > 1 // verify has compared the neighbours
 	err = all.warnOfLosses(ctx)
 	c.notes = append(c.notes, all.notes...)
 	return report, err
@@ -211,7 +217,7 @@ func (b *rollingBack) verifier(
 		}
 		sources, err := b.kept.sourcesOf(ctx, c.session, running, w.scripts)
 		if err == nil {
-			_, err = b.verify(ctx, c, sources)
+			_, err = b.verify(ctx, c, running, sources)
 		}
 		return err
 	}

@@ -27,47 +27,62 @@ func (c *change) checkFunction(notes []any) ([]any, error) {
 	case c.skipsChecks || !slices.ContainsFunc(notes, isLeftOver):
 		return notes, nil
 	}
-	return nil, refuseFunction(c.leaves, "runs", "go back only one version, with")
+	return nil, c.refuseFunction(c.leaves)
 }
 
-// checkFunctionsBetween is checkFunction for the scripts that a way passes, so that a rollback is
-// refused before its first step.
-func (c *change) checkFunctionsBetween(way []scripting.Earlier) error {
-	if c.skipsFunction || c.skipsChecks {
+// checkFunctions is checkFunction for each step of a longer way, so that the rollback is refused
+// before its first step.
+func (c *change) checkFunctions(running answer, way []scripting.Earlier) error {
+	if len(way) == 1 || c.skipsFunction || c.skipsChecks {
 		return nil
 	}
-	for i, between := range way[:len(way)-1] {
-		if version, ok := hasLeftOverFunction(between, way[i+1]); ok {
-			return refuseFunction(version, "is on the way back",
-				fmt.Sprintf("go back with --to %d, and then", version))
+	later := earlierOf(running)
+	for _, earlier := range way {
+		switch version, err := leftOverVersion(later, earlier); {
+		case err != nil:
+			c.remark(fmt.Sprintf("the functions rollback on the way were not compared beforehand, so "+
+				"the rollback may stop at a version in between: %v", err))
+		case version != 0:
+			return c.refuseFunction(version)
 		}
+		later = earlier
 	}
 	return nil
 }
 
-// hasLeftOverFunction compares two scripts in a machine without data, and returns the version of
-// the later one. It leaves a script that this program cannot load to checkFunction.
-func hasLeftOverFunction(later, earlier scripting.Earlier) (version int64, ok bool) {
-	if !bytes.Contains(later.Text, []byte("rollback")) {
-		return 0, false
+// leftOverVersion returns the version of later if its function rollback is left over from earlier,
+// and otherwise 0. It asks a local machine without data.
+func leftOverVersion(later, earlier scripting.Earlier) (int64, error) {
+	if name := []byte("rollback"); !bytes.Contains(later.Text, name) ||
+		!bytes.Contains(earlier.Text, name) {
+		return 0, nil
+	}
+	query, err := scripting.EncodeCall(reserved.Losses, earlier.Name, earlier.Text, earlier.Mark())
+	if err != nil {
+		return 0, err
 	}
 	m, err := scripting.New(later.Source, scripting.Config{Readers: 1, Language: later.Language})
 	if err != nil {
-		return 0, false
+		return 0, err
 	}
 	defer m.Close()
-	query, err := scripting.EncodeCall(reserved.Losses, earlier.Name, earlier.Text, earlier.Mark())
-	if err != nil {
-		return 0, false
+	result := m.Query(query)
+	if result.Failure != nil {
+		return 0, result.Failure
 	}
-	losses, err := govalue.Decode[map[string]any](m.Query(query).Value)
-	notes, _ := losses["notes"].([]any)
-	return int64(m.Version()), err == nil && slices.ContainsFunc(notes, isLeftOver)
+	losses, err := govalue.Decode[map[string]any](result.Value)
+	if notes, _ := losses["notes"].([]any); !slices.ContainsFunc(notes, isLeftOver) {
+		return 0, err
+	}
+	return int64(m.Version()), nil
 }
 
-// refuseFunction returns the refusal of the left-over function of a version. where says where that
-// version is, and how begins the advice to skip its function.
-func refuseFunction(version int64, where, how string) error {
+// refuseFunction returns the refusal of the left-over function of a version.
+func (c *change) refuseFunction(version int64) error {
+	where, how := "runs", "go back only one version, with"
+	if version != c.leaves {
+		where, how = "is on the way back", fmt.Sprintf("go back with --to %d, and then", version)
+	}
 	return &refusal{prose.Refusal(scripting.Refused, fmt.Sprintf("version %d %s, and its function "+
 		"rollback would undo the work of the version before it too, whose steps it has kept",
 		version, where),
