@@ -193,7 +193,8 @@ func (b *rollingBack) planWay(
 	}
 	all := c.towards(sources[len(sources)-1])
 	all.leaves, all.skipsChecks = c.leaves, c.skipsChecks
-	all.skipsFunction = c.skipsFunction || len(sources) > 1 // verify has compared the neighbours
+	isCompared := len(sources) > 1 && !c.skipsChecks // by checkFunctions, each with its predecessor
+	all.skipsFunction = c.skipsFunction || isCompared
 	err = all.warnOfLosses(ctx)
 	c.notes = append(c.notes, all.notes...)
 	return report, err

@@ -21,13 +21,13 @@ func repeatedWork(earlier, later Subject, file string) []*bundle.ScriptError {
 	old, c := newChecker(earlier, file), newChecker(later, file)
 	if f, ok := c.repeats(old, script.Migrate); ok {
 		c.warn("repeated-migrate", f.tree, f.expr, "migrate is that of version %d, or has its steps, "+
-			"which run again at this push; remove those steps, or put them under a test of its argument, "+
-			"the running version", earlier.Version)
+			"which run again at this push; remove those steps, or run them only if its argument, "+
+			"the running version, is below %[1]d", earlier.Version)
 	}
 	if f, ok := c.repeats(old, script.Rollback); ok {
 		c.warn(repeatedRollback, f.tree, f.expr, "rollback has the steps of that of version %d, so "+
-			"going back to version %[1]d would undo its work too; remove those steps, or put them under a "+
-			"test of its argument, the version to go back to", earlier.Version)
+			"going back to version %[1]d would undo its work too; remove those steps, or run them only if "+
+			"its argument, the version to go back to, is below %[1]d", earlier.Version)
 	}
 	return c.warnings
 }
@@ -43,19 +43,46 @@ func (c *checker) repeats(old *checker, kind script.Kind) (_ function, ok bool) 
 	if !hasOne || !hadOne || f.expr.ParList.HasVargs {
 		return function{}, false
 	}
-	missing := was.steps(was.expr.Stmts)
-	hasSteps := len(missing) > 0
+	later, earlier := work{f, c, f.params[f.expr]}, work{was, old, was.params[was.expr]}
+	steps := earlier.steps(was.expr.Stmts)
+	return f, len(steps) > 0 && later.includes(earlier, steps)
+}
+
+// work is migrate or rollback, or a function of the script that one of them calls.
+type work struct {
+	function
+	script    *checker
+	arguments []*variable // the parameters that may hold the version
+}
+
+// includes reports whether f runs some steps of old in their order, whatever the version is.
+func (f work) includes(old work, missing []any) bool {
 	for _, step := range f.steps(f.unguarded()) {
-		if len(missing) > 0 && slices.Equal(f.shape(step), was.shape(missing[0])) {
+		if len(missing) > 0 && f.isSame(step, old, missing[0]) {
 			missing = missing[1:]
 		}
 	}
-	return f, hasSteps && len(missing) == 0
+	return len(missing) == 0
+}
+
+// isSame compares a step with one of old. If they call a function of the script, that function must
+// still have its steps.
+func (f work) isSame(step any, old work, oldStep any) bool {
+	if !slices.Equal(f.shape(step), old.shape(oldStep)) {
+		return false
+	}
+	callee, isKnown := f.script.calleeOf(f.tree, step)
+	was, wasKnown := old.script.calleeOf(old.tree, oldStep)
+	if !isKnown || !wasKnown {
+		return true
+	}
+	later, earlier := work{callee, f.script, nil}, work{was, old.script, nil}
+	return later.includes(earlier, earlier.steps(was.expr.Stmts))
 }
 
 // unguarded returns the statements of a function's body that do not depend on its argument. They
 // end at a test of the argument that returns or sets a variable, and at any other use.
-func (f function) unguarded() (all []ast.Stmt) {
+func (f work) unguarded() (all []ast.Stmt) {
 	for _, s := range f.expr.Stmts {
 		affectsRest := func(node any) bool {
 			if assignment, ok := node.(*ast.AssignStmt); ok {
@@ -73,9 +100,21 @@ func (f function) unguarded() (all []ast.Stmt) {
 	return all
 }
 
-func (f function) usesArgument(root any) bool {
+// usesArgument reports whether a node uses the version, other than by passing it to a function of
+// the script that ignores it.
+func (f work) usesArgument(root any) bool {
 	return slices.ContainsFunc(f.below(root), func(node any) bool {
-		return slices.Contains(f.params[f.expr], f.variableOf(node))
+		if !slices.Contains(f.arguments, f.variableOf(node)) {
+			return false
+		}
+		callee, isKnown := f.script.calleeOf(f.tree, f.parent(node))
+		if !isKnown {
+			return true
+		}
+		at := slices.Index(f.parent(node).(*ast.FuncCallExpr).Args, node.(ast.Expr))
+		parameters := callee.params[callee.expr]
+		return at < 0 || at < len(parameters) &&
+			work{callee, f.script, parameters[at : at+1]}.usesArgument(callee.expr)
 	})
 }
 
@@ -93,7 +132,7 @@ func (t *tree) outlives(target ast.Expr, s ast.Stmt) bool {
 // steps returns the parts of some statements, at any depth, between which another step could be
 // inserted: assignments, calls, and the expressions of conditions and loops. It leaves out the
 // parts that use the argument or enclose a function.
-func (f function) steps(statements []ast.Stmt) (all []any) {
+func (f work) steps(statements []ast.Stmt) (all []any) {
 	for _, s := range statements {
 		for _, node := range f.below(s) {
 			isHead := is[ast.Expr](node) && !is[ast.Expr](f.parent(node)) && !isSimple(f.parent(node))
