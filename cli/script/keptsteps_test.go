@@ -129,36 +129,66 @@ func TestRollbackComparesEachFunctionWithThatOfThePreviousVersion(t *testing.T) 
 	}
 }
 
+// helperPlaces are the ways in which migrate or rollback calls a function with the statements BODY.
+var helperPlaces = map[string]struct {
+	main, module, call string
+	hasOtherSteps      bool // they are kept even if BODY has no steps
+}{
+	"local":  {main: "local function run(rows, v) BODY end", call: "run(rows, from)"},
+	"result": {main: "local function run(rows, v) BODY end", call: "return run(rows, from)"},
+	"field":  {main: "local t = { run = function(rows, v) BODY end }", call: "t.run(rows, from)"},
+	"nested": {
+		main: "local function inner(rows, v) BODY end local function run(v, r) inner(r, v) end",
+		call: "run(from, rows)",
+	},
+	"recursive": {
+		main: "local function run(rows, v, n) BODY if n then run(rows, 0) end end",
+		call: "run(rows, from)", hasOtherSteps: true,
+	},
+	"recursive with the version": {
+		main: "local function run(rows, v, n) BODY if n then run(rows, v) end end",
+		call: "run(rows, from)", hasOtherSteps: true,
+	},
+	"after a recursion": {
+		main: "local function walk(t) for _, v in pairs(t) do walk(v) end end " +
+			"local function inner(rows, v) BODY end " +
+			"local function run(rows, v) walk({}) inner(rows, v) end",
+		call: "run(rows, from)", hasOtherSteps: true,
+	},
+	"assigned": {main: "local function run(rows, v) BODY end", call: "local n = run(rows, from)"},
+	"argument": {main: "local function run(rows, v) BODY end", call: "type(run(rows, from) or 0)"},
+	"same name": {
+		main: "local M = {} function M.migrate(rows, v) BODY end", call: "M.migrate(rows, from)",
+	},
+	"method": {
+		main: "local lib = require('lib')", call: "lib:run(rows, from)",
+		module: "local M = {} function M:run(rows, v) BODY end return M",
+	},
+	"module as a function": {
+		main: "local run = require('lib')", call: "run(rows, from)",
+		module: "return function(rows, v) BODY end",
+	},
+	"module": {
+		main: "local lib = require('lib')", call: "lib.run(rows, from)",
+		module: "local M = {} function M.run(rows, v) BODY end return M",
+	},
+	"exported local": {
+		main: "local run = require('lib').run", call: "run(rows, from)",
+		module: "local function run(rows, v) BODY end return { run = run }",
+	},
+}
+
 func TestPushFollowsKeptStepsIntoTheFunctionsThatAreCalled(t *testing.T) {
 	const guarded, byVersion = "if v < 2 then " + eachRow + " end", "rows:set('a', v)"
-	for place, parts := range map[string]struct{ main, module, call string }{
-		"local":  {main: "local function run(rows, v) BODY end", call: "run(rows, from)"},
-		"result": {main: "local function run(rows, v) BODY end", call: "return run(rows, from)"},
-		"field":  {main: "local t = { run = function(rows, v) BODY end }", call: "t.run(rows, from)"},
-		"nested": {
-			main: "local function inner(rows, v) BODY end local function run(v, r) inner(r, v) end",
-			call: "run(from, rows)",
-		},
-		"recursive": {
-			main: "local function run(rows, v, n) BODY if n then run(rows, 0) end end",
-			call: "run(rows, from)",
-		},
-		"module": {
-			main: "local lib = require('lib')", call: "lib.run(rows, from)",
-			module: "local M = {} function M.run(rows, v) BODY end return M",
-		},
-		"exported local": {
-			main: "local run = require('lib').run", call: "run(rows, from)",
-			module: "local function run(rows, v) BODY end return { run = run }",
-		},
-	} {
+	for place, parts := range helperPlaces {
 		for _, c := range []struct {
 			old, next string
 			warns     bool
 		}{
 			{eachRow, eachRow, true}, {eachRow, eachRow + " " + eachRow, true},
 			{eachRow, guarded, false}, {guarded, guarded, false}, {eachRow, "local gone", false},
-			{byVersion, byVersion, false},
+			{byVersion, byVersion, false}, {eachRow, "rows:set('b', 1)", false},
+			{"", "", parts.hasOtherSteps}, {"", eachRow, parts.hasOtherSteps},
 		} {
 			for _, function := range []string{"migrate", "rollback"} {
 				version := func(n int, body string) string {

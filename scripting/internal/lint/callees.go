@@ -1,54 +1,85 @@
 package lint
 
-import "github.com/yuin/gopher-lua/ast"
+import (
+	"slices"
 
-// maxCallees limits the calls that a checker looks up, because each may read a whole file. It also
-// ends a recursion through them.
-const maxCallees = 200
+	"github.com/yuin/gopher-lua/ast"
+)
+
+// maxCallees limits the calls that one comparison follows, because each may read a whole file.
+const maxCallees = 400
 
 // calleeOf returns the function of the script that a node calls, if the text tells.
 func (c *checker) calleeOf(t *tree, node any) (callee function, ok bool) {
-	if s, ok := node.(*ast.FuncCallStmt); ok {
-		node = s.Expr
-	}
 	call, ok := node.(*ast.FuncCallExpr)
-	if !ok || call.Func == nil || c.callees == maxCallees {
+	if !ok || c.callees == maxCallees {
+		return callee, false
+	}
+	value, object, field := t.valueOf(call.Func), call.Receiver, call.Method
+	if get, ok := value.(*ast.AttrGetExpr); ok {
+		object, field = get.Object, textOf(get.Key)
+	}
+	table, isTable := t.valueOf(object).(*ast.TableExpr)
+	switch module := c.required(t, object); {
+	case module != nil:
+		t, value = module, module.onlyDefinition(nil, field)
+	case isTable:
+		value = t.onlyDefinition(table, field)
+	case c.required(t, value) != nil:
+		t = c.required(t, value)
+		value = t.returned()
+	case !is[*ast.FunctionExpr](value):
 		return callee, false
 	}
 	c.callees++
-	value := t.valueOf(call.Func)
-	if get, ok := value.(*ast.AttrGetExpr); ok {
-		if module := t.callOf(t.valueOf(get.Object), "require"); module != nil {
-			t = c.treeOf(textOf(argument(module, 0)) + ".lua")
-		} else if t.variableOf(get.Object) == nil {
-			return callee, false
-		}
-		value = t.valueOf(t.onlyDefinition(textOf(get.Key)))
-	}
 	callee.tree = t
-	callee.expr, ok = value.(*ast.FunctionExpr)
-	return callee, ok && !callee.expr.ParList.HasVargs
+	callee.expr, ok = t.valueOf(value).(*ast.FunctionExpr)
+	isMethod := t.selves[callee.expr] != nil
+	return callee, ok && !callee.expr.ParList.HasVargs && isMethod == (call.Receiver != nil)
 }
 
-// onlyDefinition returns the value that a file gives to a field of any table. It returns nil unless
-// there is exactly one.
-func (t *tree) onlyDefinition(field string) (only ast.Expr) {
+// required returns the tree of the module for which a node stands, or nil.
+func (c *checker) required(t *tree, node any) *tree {
+	if call := t.callOf(t.valueOf(node), "require"); call != nil {
+		return c.treeOf(textOf(argument(call, 0)) + ".lua")
+	}
+	return nil
+}
+
+// returned returns the value that the last statement of a file returns, or nil.
+func (t *tree) returned() ast.Expr {
+	for _, node := range slices.Backward(t.nodes) {
+		if s, ok := node.(*ast.ReturnStmt); ok && t.parent(s) == nil && len(s.Exprs) > 0 {
+			return s.Exprs[0]
+		}
+	}
+	return nil
+}
+
+// onlyDefinition returns the value that a file gives to a field of a table, or of any table for
+// nil. It returns nil unless there is exactly one.
+func (t *tree) onlyDefinition(table *ast.TableExpr, field string) (only ast.Expr) {
 	for _, node := range t.nodes {
 		var target, value ast.Expr
+		object, name := node, field
 		switch n := node.(type) {
 		case *ast.FuncDefStmt:
-			target, value = n.Name.Func, n.Func
+			target, object, name, value = n.Name.Func, n.Name.Receiver, n.Name.Method, n.Func
 		case *ast.AssignStmt:
-			target, value = n.Lhs[0], n.Rhs[0]
-		}
-		if get, ok := target.(*ast.AttrGetExpr); !ok || textOf(get.Key) != field {
+			target, name, value = n.Lhs[0], "", n.Rhs[0]
+		default:
 			value = fieldOf(node, field)
 		}
-		if value != nil && (only != nil || field == "") {
-			return nil
-		} else if value != nil {
-			only = value
+		if get, ok := target.(*ast.AttrGetExpr); ok {
+			object, name = get.Object, textOf(get.Key)
 		}
+		if value == nil || name != field || table != nil && t.valueOf(object) != table {
+			continue
+		}
+		if only != nil || field == "" {
+			return nil
+		}
+		only = value
 	}
 	return only
 }

@@ -34,7 +34,7 @@ type checker struct {
 
 	types      *declarations
 	signatures map[*ast.FunctionExpr]signature
-	callees    int // how many calls calleeOf has looked up
+	callees    int // how many calls calleeOf has followed
 }
 
 // Warnings returns the warnings about a script whose main file has a name, in no order. Comments

@@ -43,7 +43,8 @@ func (c *checker) repeats(old *checker, kind script.Kind) (_ function, ok bool) 
 	if !hasOne || !hadOne || f.expr.ParList.HasVargs {
 		return function{}, false
 	}
-	later, earlier := work{f, c, f.params[f.expr]}, work{was, old, was.params[was.expr]}
+	c.callees, old.callees = 0, 0
+	later, earlier := work{f, c, f.params[f.expr], nil}, work{was, old, was.params[was.expr], nil}
 	steps := earlier.steps(was.expr.Stmts)
 	return f, len(steps) > 0 && later.includes(earlier, steps)
 }
@@ -53,6 +54,36 @@ type work struct {
 	function
 	script    *checker
 	arguments []*variable // the parameters that may hold the version
+	caller    *work       // nil for migrate and rollback
+}
+
+// called returns the function of the script that a node of f calls, without arguments. ok is false
+// if the text does not tell which function that is.
+func (f work) called(node any) (_ work, ok bool) {
+	callee, ok := f.script.calleeOf(f.tree, node)
+	return work{callee, f.script, nil, &f}, ok
+}
+
+// isRecursive reports whether f is among its own callers, with the same arguments.
+func (f work) isRecursive() bool {
+	for c := f.caller; c != nil; c = c.caller {
+		if c.expr == f.expr && slices.Equal(c.arguments, f.arguments) {
+			return true
+		}
+	}
+	return false
+}
+
+// callsStub reports whether a node or one of its parts calls a function of the script whose
+// statements, if it has any, all call such a function too.
+func (f work) callsStub(root any) bool {
+	return slices.ContainsFunc(f.below(root), func(node any) bool {
+		callee, isKnown := f.called(node)
+		return isKnown && !callee.isRecursive() &&
+			!slices.ContainsFunc(callee.expr.Stmts, func(s ast.Stmt) bool {
+				return !(isSimple(s) || is[*ast.ReturnStmt](s)) || !callee.callsStub(s)
+			})
+	})
 }
 
 // includes reports whether f runs some steps of old in their order, whatever the version is.
@@ -65,19 +96,21 @@ func (f work) includes(old work, missing []any) bool {
 	return len(missing) == 0
 }
 
-// isSame compares a step with one of old. If they call a function of the script, that function must
-// still have its steps.
+// isSame compares a step with one of old. Each function of the script that they call must still
+// have its steps.
 func (f work) isSame(step any, old work, oldStep any) bool {
 	if !slices.Equal(f.shape(step), old.shape(oldStep)) {
 		return false
 	}
-	callee, isKnown := f.script.calleeOf(f.tree, step)
-	was, wasKnown := old.script.calleeOf(old.tree, oldStep)
-	if !isKnown || !wasKnown {
-		return true
+	for i, node := range f.below(step) {
+		later, isKnown := f.called(node)
+		earlier, wasKnown := old.called(old.below(oldStep)[i])
+		if isKnown && wasKnown && !earlier.isRecursive() &&
+			!later.includes(earlier, earlier.steps(earlier.expr.Stmts)) {
+			return false
+		}
 	}
-	later, earlier := work{callee, f.script, nil}, work{was, old.script, nil}
-	return later.includes(earlier, earlier.steps(was.expr.Stmts))
+	return true
 }
 
 // unguarded returns the statements of a function's body that do not depend on its argument. They
@@ -107,14 +140,17 @@ func (f work) usesArgument(root any) bool {
 		if !slices.Contains(f.arguments, f.variableOf(node)) {
 			return false
 		}
-		callee, isKnown := f.script.calleeOf(f.tree, f.parent(node))
+		callee, isKnown := f.called(f.parent(node))
 		if !isKnown {
 			return true
 		}
 		at := slices.Index(f.parent(node).(*ast.FuncCallExpr).Args, node.(ast.Expr))
 		parameters := callee.params[callee.expr]
-		return at < 0 || at < len(parameters) &&
-			work{callee, f.script, parameters[at : at+1]}.usesArgument(callee.expr)
+		if at < 0 || at >= len(parameters) {
+			return at < 0
+		}
+		callee.arguments = parameters[at : at+1]
+		return !callee.isRecursive() && callee.usesArgument(callee.expr)
 	})
 }
 
@@ -131,14 +167,14 @@ func (t *tree) outlives(target ast.Expr, s ast.Stmt) bool {
 
 // steps returns the parts of some statements, at any depth, between which another step could be
 // inserted: assignments, calls, and the expressions of conditions and loops. It leaves out the
-// parts that use the argument or enclose a function.
+// parts that use the argument, enclose a function, or call one that does nothing yet.
 func (f work) steps(statements []ast.Stmt) (all []any) {
 	for _, s := range statements {
 		for _, node := range f.below(s) {
 			isHead := is[ast.Expr](node) && !is[ast.Expr](f.parent(node)) && !isSimple(f.parent(node))
 			isStep := isHead || isSimple(node)
 			if isStep && !slices.ContainsFunc(f.below(node), is[*ast.FunctionExpr]) &&
-				!f.usesArgument(node) {
+				!f.usesArgument(node) && !f.callsStub(node) {
 				all = append(all, node)
 			}
 		}
