@@ -132,7 +132,7 @@ func TestRollbackComparesEachFunctionWithThatOfThePreviousVersion(t *testing.T) 
 // helperPlaces are the ways in which migrate or rollback calls a function with the statements BODY.
 var helperPlaces = map[string]struct {
 	main, module, call string
-	hasOtherSteps      bool // they are kept even if BODY has no steps
+	hasOtherSteps      bool // the call has steps even if BODY has none
 }{
 	"local":  {main: "local function run(rows, v) BODY end", call: "run(rows, from)"},
 	"result": {main: "local function run(rows, v) BODY end", call: "return run(rows, from)"},
@@ -189,6 +189,7 @@ func TestPushFollowsKeptStepsIntoTheFunctionsThatAreCalled(t *testing.T) {
 			{eachRow, guarded, false}, {guarded, guarded, false}, {eachRow, "local gone", false},
 			{byVersion, byVersion, false}, {eachRow, "rows:set('b', 1)", false},
 			{"", "", parts.hasOtherSteps}, {"", eachRow, parts.hasOtherSteps},
+			{"do return end", eachRow, parts.hasOtherSteps},
 		} {
 			for _, function := range []string{"migrate", "rollback"} {
 				version := func(n int, body string) string {

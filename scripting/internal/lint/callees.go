@@ -20,14 +20,14 @@ func (c *checker) calleeOf(t *tree, node any) (callee function, ok bool) {
 		object, field = get.Object, textOf(get.Key)
 	}
 	table, isTable := t.valueOf(object).(*ast.TableExpr)
-	switch module := c.required(t, object); {
-	case module != nil:
-		t, value = module, module.onlyDefinition(nil, field)
+	objectModule, calledModule := c.required(t, object), c.required(t, value)
+	switch {
+	case objectModule != nil:
+		t, value = objectModule, objectModule.onlyDefinition(nil, field)
 	case isTable:
 		value = t.onlyDefinition(table, field)
-	case c.required(t, value) != nil:
-		t = c.required(t, value)
-		value = t.returned()
+	case calledModule != nil:
+		t, value = calledModule, calledModule.returned()
 	case !is[*ast.FunctionExpr](value):
 		return callee, false
 	}
@@ -41,7 +41,9 @@ func (c *checker) calleeOf(t *tree, node any) (callee function, ok bool) {
 // required returns the tree of the module for which a node stands, or nil.
 func (c *checker) required(t *tree, node any) *tree {
 	if call := t.callOf(t.valueOf(node), "require"); call != nil {
-		return c.treeOf(textOf(argument(call, 0)) + ".lua")
+		if module := c.treeOf(textOf(argument(call, 0)) + ".lua"); module != c.trees[0] {
+			return module
+		}
 	}
 	return nil
 }
@@ -56,8 +58,8 @@ func (t *tree) returned() ast.Expr {
 	return nil
 }
 
-// onlyDefinition returns the value that a file gives to a field of a table, or of any table for
-// nil. It returns nil unless there is exactly one.
+// onlyDefinition returns the value that a file gives to a field of table. If table is nil, every
+// table counts. The result is nil unless there is exactly one such value.
 func (t *tree) onlyDefinition(table *ast.TableExpr, field string) (only ast.Expr) {
 	for _, node := range t.nodes {
 		var target, value ast.Expr
@@ -73,7 +75,9 @@ func (t *tree) onlyDefinition(table *ast.TableExpr, field string) (only ast.Expr
 		if get, ok := target.(*ast.AttrGetExpr); ok {
 			object, name = get.Object, textOf(get.Key)
 		}
-		if value == nil || name != field || table != nil && t.valueOf(object) != table {
+		setsField := value != nil && name == field
+		isOfTable := table == nil || t.valueOf(object) == table
+		if !setsField || !isOfTable {
 			continue
 		}
 		if only != nil || field == "" {

@@ -57,8 +57,8 @@ type work struct {
 	caller    *work       // nil for migrate and rollback
 }
 
-// called returns the function of the script that a node of f calls, without arguments. ok is false
-// if the text does not tell which function that is.
+// called returns the function of the script that a node of f calls, if the text tells. The caller
+// sets the field arguments if the call passes the version.
 func (f work) called(node any) (_ work, ok bool) {
 	callee, ok := f.script.calleeOf(f.tree, node)
 	return work{callee, f.script, nil, &f}, ok
@@ -74,15 +74,12 @@ func (f work) isRecursive() bool {
 	return false
 }
 
-// callsStub reports whether a node or one of its parts calls a function of the script whose
-// statements, if it has any, all call such a function too.
+// callsStub reports whether a node or one of its parts calls a stub, which is a function of the
+// script without steps.
 func (f work) callsStub(root any) bool {
 	return slices.ContainsFunc(f.below(root), func(node any) bool {
 		callee, isKnown := f.called(node)
-		return isKnown && !callee.isRecursive() &&
-			!slices.ContainsFunc(callee.expr.Stmts, func(s ast.Stmt) bool {
-				return !(isSimple(s) || is[*ast.ReturnStmt](s)) || !callee.callsStub(s)
-			})
+		return isKnown && !callee.isRecursive() && len(callee.steps(callee.expr.Stmts)) == 0
 	})
 }
 
@@ -96,8 +93,8 @@ func (f work) includes(old work, missing []any) bool {
 	return len(missing) == 0
 }
 
-// isSame compares a step with one of old. Each function of the script that they call must still
-// have its steps.
+// isSame compares a step with a step of old. Each function of the script that the step calls must
+// still have the steps that it had in old.
 func (f work) isSame(step any, old work, oldStep any) bool {
 	if !slices.Equal(f.shape(step), old.shape(oldStep)) {
 		return false
@@ -167,7 +164,7 @@ func (t *tree) outlives(target ast.Expr, s ast.Stmt) bool {
 
 // steps returns the parts of some statements, at any depth, between which another step could be
 // inserted: assignments, calls, and the expressions of conditions and loops. It leaves out the
-// parts that use the argument, enclose a function, or call one that does nothing yet.
+// parts that use the argument, enclose a function, or call a stub.
 func (f work) steps(statements []ast.Stmt) (all []any) {
 	for _, s := range statements {
 		for _, node := range f.below(s) {
