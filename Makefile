@@ -10,7 +10,7 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 APIDIFF := golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
-RELEASED := 68d9779 2e7144e b96e3fc 49ae6d1 9f3c3eb 77866e8 62a67c0 632c112
+RELEASED := 68d9779 2e7144e b96e3fc 49ae6d1 9f3c3eb 77866e8 62a67c0 632c112 6289869
 RELEASED_DATA := cli/internal/lab/e2e/testdata/released
 TARGETS := $(foreach os,linux darwin windows,$(os)/amd64 $(os)/arm64)
 IMAGE := tidelock
@@ -203,7 +203,7 @@ api: ## compare the exported API with that of each released version: RELEASED=co
 released: build ## open the data, repeat the requests and run the program of each released version: RELEASED=commits
 	$(if $(filter 68d9779,$(RELEASED)),$(RELEASED_DATA)/check.sh .)
 	for commit in $(filter-out 68d9779,$(RELEASED)); do \
-		$(RELEASED_DATA)/$$commit/check.sh . && $(RELEASED_DATA)/$$commit/check-program.sh . || exit; done
+		for check in $(RELEASED_DATA)/$$commit/check*.sh; do $$check . || exit; done; done
 	$(if $(filter 9f3c3eb 77866e8,$(RELEASED)),.ci/released-clients)
 
 compatible: ## run the guides, scripts and package tests of the last release on this code: RELEASE=commit RUN=regexp
