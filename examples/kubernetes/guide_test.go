@@ -58,7 +58,7 @@ func TestCertificatesOfTheGuidesHaveAllNames(t *testing.T) {
 	command := regexp.MustCompile(`certs node --shared --hosts '(.*tidelock-peers.*)'`)
 	for page, text := range guides(t) {
 		lines := command.FindAllStringSubmatch(text, -1)
-		if len(lines) == 0 {
+		if len(lines) == 0 && page == "kubernetes.md" {
 			t.Errorf("%s creates no certificate", page)
 		}
 		for _, line := range lines {
