@@ -116,7 +116,6 @@ var arrows = []arrow{
 	{"core/machinetest", []string{"core!"}, false},
 	{"core/node", []string{"core!", "core/engine", "core/raft", "core/session", "core/internal",
 		"core/directory", "core/access", "core/quorum"}, false},
-	{"core/sim", []string{"plugins/sim", "scripting"}, false}, // the former name of plugins/sim
 	{"core", nil, false},
 	{"plugins/defaults", nil, false},
 	{"plugins/sim", []string{"core", "transport", "persist", "scripting", "plugins/internal"}, true},

@@ -17,15 +17,14 @@ var compileOnly = []string{
 	"transport/link/linktest",   // needs a *testing.T
 }
 
-// TestPublicPackagesMatchTheList checks the module against docs/plugins/embedding.md#packages.
+// TestPublicPackagesMatchTheList checks the module against docs/plugins/embedding.md#packages. Of
+// the built-in plugins, only the paths are meant for users.
 func TestPublicPackagesMatchTheList(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs", "plugins", "embedding.md"))
-	if err != nil {
-		t.Fatal(err)
+	s := Surface{
+		Listed:      listedUnder(t, "Packages"),
+		Unlisted:    append(unlistedPackages(t), listedUnder(t, "Built-in plugins")...),
+		CompileOnly: compileOnly,
 	}
-	_, list, _ := strings.Cut(string(page), "\n## Packages\n")
-	list, _, _ = strings.Cut(list, "\n## ")
-	s := Surface{Listed: ListedIn(list), Unlisted: unlistedPackages(t), CompileOnly: compileOnly}
 	packages, err := module()
 	if err != nil {
 		t.Fatal(err)
@@ -35,15 +34,33 @@ func TestPublicPackagesMatchTheList(t *testing.T) {
 	}
 }
 
+// listedUnder returns the packages in a section of docs/plugins/embedding.md.
+func listedUnder(t *testing.T, heading string) []string {
+	t.Helper()
+	page := readFile(t, filepath.Join(root, "docs", "plugins", "embedding.md"))
+	_, section, _ := strings.Cut(page, "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	return ListedIn(section)
+}
+
 // unlistedPackages returns the public packages that are not meant for users.
 func unlistedPackages(t *testing.T) (paths []string) {
 	t.Helper()
-	for line := range strings.Lines(readList(t, "testdata/unlisted.txt")) {
+	for line := range strings.Lines(readFile(t, "testdata/unlisted.txt")) {
 		if !strings.HasPrefix(line, "#") {
 			paths = append(paths, strings.Fields(line)...)
 		}
 	}
 	return paths
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }
 
 func TestListedInReadsOnlyTheLastColumn(t *testing.T) {

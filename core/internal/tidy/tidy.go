@@ -5,8 +5,8 @@
 // violates it. The rules check only form, such as the presence of comments, not what the comments
 // say.
 //
-// Read next: Rules for the list, Load for the files that are checked, Surface for the rules on
-// public packages, and Names for the rule on their exported names.
+// Read next: Rules for the list, Load for the files that are checked, and Surface for the rules on
+// public packages.
 package tidy
 
 import (
