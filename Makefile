@@ -8,7 +8,6 @@ LDFLAGS := -s -w -X $(PACKAGE)/cli/internal/build.version=$(VERSION) \
 LINKS := raft-node raft-client
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
-APIDIFF := golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 RELEASED := 68d9779 2e7144e b96e3fc 49ae6d1 9f3c3eb 77866e8 62a67c0 632c112 6289869
 RELEASED_DATA := cli/internal/lab/e2e/testdata/released
@@ -196,8 +195,8 @@ monitoring: ## test the alert rules and the dashboard with Debian's prometheus a
 release: ## build archives, .deb, .rpm, wheel, npm tarball and checksums: TARGETS='linux/amd64 …' DIST=dist
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' NFPM=$(NFPM) cli/packaging/release.sh '$(DIST)' $(TARGETS)
 
-api: ## compare the exported API with that of each released version: RELEASED=commits
-	.ci/api $(APIDIFF) $(RELEASED)
+api: ## compare the Go API that the last release has promised with this code: VERBOSE=1
+	.ci/api $(lastword $(RELEASED))
 
 # The program of 0.1 is in the tests of e2e, and .ci/released-clients is for 0.5 and 0.6.
 released: build ## open the data, repeat the requests and run the program of each released version: RELEASED=commits
@@ -206,7 +205,7 @@ released: build ## open the data, repeat the requests and run the program of eac
 		for check in $(RELEASED_DATA)/$$commit/check*.sh; do $$check . || exit; done; done
 	$(if $(filter 9f3c3eb 77866e8,$(RELEASED)),.ci/released-clients)
 
-compatible: ## run the guides, scripts and package tests of the last release on this code: RELEASE=commit RUN=regexp
+compatible: ## run the guides, scripts and package tests of the last release on this code: RELEASE=commit RUN=regexp RECORD=1
 	.ci/compatible $(RELEASE)
 
 upgrade: ## upgrade a cluster from each released version under 16 clients, and one node back: PARTS=
