@@ -8,8 +8,11 @@
 //
 // A difference is a check that fails on the new code, or a command of a guide whose exit codes
 // differ. It counts if it occurs in each of three attempts, so that a busy host causes none, and if
-// the release passes the check in one of them. It then fails the run, unless the file of allowed
-// differences lists it. A program must run to its end on both sides.
+// the release passes the check in one of them. It then fails the run, unless package allowed
+// accepts it. A program must run to its end on both sides.
+//
+// A program runs on the release only if a check has failed, or an exit code is not the one that
+// exits.txt has recorded.
 package main
 
 import (
@@ -18,26 +21,33 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compatible/allowed"
 )
+
+const allowedFile = ".ci/compatible-allowed"
 
 // options are the flags.
 type options struct {
-	work, commit, allowed, only string
-	jobs                        int
-	verbose                     bool
+	work, commit, checkout, only string
+	jobs                         int
+	verbose, record              bool
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.work, "work", "", "the `directory` that .ci/compatible has prepared")
 	flag.StringVar(&o.commit, "commit", "", "the full `hash` of the release")
-	flag.StringVar(&o.allowed, "allowed", "", "the `file` of allowed differences")
+	flag.StringVar(&o.checkout, "checkout", "", "the `directory` with the changelog and the lists")
 	flag.StringVar(&o.only, "run", "", "run only the programs that match a `regexp`")
 	flag.IntVar(&o.jobs, "jobs", 4, "the `number` of programs that run side by side")
 	flag.BoolVar(&o.verbose, "v", false, "list each program, and the tests that are left out")
+	flag.BoolVar(&o.record, "record", false, "only record the exit codes of the release's guides")
 	flag.Parse()
 	if err := run(context.Background(), o); err != nil {
 		fmt.Println(err)
@@ -46,49 +56,71 @@ func main() {
 }
 
 func run(ctx context.Context, o options) error {
-	only, err := regexp.Compile(o.only)
-	if err != nil {
-		return err
-	}
-	text, err := os.ReadFile(o.allowed)
-	if err != nil {
-		return err
-	}
-	allowed, err := parseAllowed(string(text), o.commit)
-	if err != nil {
-		return fmt.Errorf("%s: %w", o.allowed, err)
-	}
 	programs, err := findPrograms(ctx, o.work)
 	if err != nil {
 		return err
 	}
-	problems := allowed.checkPrograms(programs)
-	programs = slices.DeleteFunc(programs, func(p program) bool { return !only.MatchString(p.id()) })
-	for _, p := range programs {
-		p.reserve()
+	file := filepath.Join(o.checkout, exitsFile)
+	if o.record {
+		return record(programs, file, o)
 	}
+	only, errOnly := regexp.Compile(o.only)
+	list, errList := allowed.Read(o.checkout, allowedFile, filepath.Join(o.work, source))
+	text, errText := os.ReadFile(file)
+	if err := errors.Join(errOnly, errList, errText); err != nil {
+		return err
+	}
+	recorded := parseExits(string(text), o.commit)
+	if recorded == nil {
+		fmt.Println("each guide also runs on the release, until make compatible RECORD=1 has run")
+	}
+	programs, list = choose(only, programs, list)
 	wanted := slices.Clone(parts)
 	if o.only != "" && len(programs) > 0 {
 		wanted = slices.DeleteFunc(wanted, func(part string) bool {
 			return !slices.ContainsFunc(programs, func(p program) bool { return p.part == part })
 		})
 	}
-	return errors.Join(problems, summarize(os.Stdout, wanted, judgeAll(programs, allowed, o)))
+	return summarize(os.Stdout, wanted, judgeAll(programs, list, recorded, o), list)
+}
+
+// choose drops the programs that do not match, and their entries.
+func choose(only *regexp.Regexp, all []program, list allowed.List) ([]program, allowed.List) {
+	var chosen []program
+	for _, p := range all {
+		if only.MatchString(p.id()) {
+			chosen = append(chosen, p)
+			continue
+		}
+		list = slices.DeleteFunc(list, func(e string) bool { return strings.HasPrefix(e, p.idOf("")) })
+	}
+	return chosen, list
 }
 
 // judgeAll judges the programs side by side, and prints each verdict.
-func judgeAll(programs []program, allowed allowances, o options) []verdict {
-	verdicts, slots := make([]verdict, len(programs)), make(chan struct{}, o.jobs)
+func judgeAll(programs []program, list allowed.List, recorded exits, o options) []verdict {
+	for _, p := range programs {
+		p.reserve()
+	}
+	verdicts := make([]verdict, len(programs))
+	each(programs, o.jobs, func(i int, p program) {
+		verdicts[i] = judge(p, list, recorded)
+		p.release()
+		fmt.Print(verdicts[i].describe(o.verbose))
+	})
+	return verdicts
+}
+
+// each calls do for the programs, with at most so many jobs at a time.
+func each(programs []program, jobs int, do func(int, program)) {
+	slots := make(chan struct{}, jobs)
 	var running sync.WaitGroup
 	for i, p := range programs {
 		slots <- struct{}{}
 		running.Go(func() { // ended by the time limit of the program's runs
-			verdicts[i] = judge(p, allowed[p.id()])
-			p.release()
-			fmt.Print(verdicts[i].describe(o.verbose))
+			do(i, p)
 			<-slots
 		})
 	}
 	running.Wait()
-	return verdicts
 }

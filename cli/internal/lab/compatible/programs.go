@@ -57,6 +57,9 @@ type attempt struct {
 
 func (p program) id() string { return p.part + "/" + p.name }
 
+// idOf returns the name of a check of the program in reports and lists.
+func (p program) idOf(check string) string { return p.id() + ": " + check }
+
 // reserve keeps the program's nodes running until release.
 func (p program) reserve() {
 	if p.nodes != nil {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/compatible/allowed"
 )
 
 // graces has an element for each attempt: how long a command is repeated until it prints what the
@@ -28,13 +30,18 @@ type verdict struct {
 }
 
 // judge runs a program until it differs by exactly the allowed checks, or the attempts are used up.
-func judge(p program, allowed []string) verdict {
-	v, began := verdict{program: p, stale: slices.Clone(allowed)}, time.Now()
+func judge(p program, list allowed.List, recorded exits) verdict {
+	v, began := verdict{program: p}, time.Now()
+	for _, entry := range list {
+		if name, ok := strings.CutPrefix(entry, p.idOf("")); ok {
+			v.stale = append(v.stale, name)
+		}
+	}
 	var only []string
 	for i, grace := range graces {
-		got, released := p.runBoth(attempt{grace: grace, isRepeated: i > 0, only: only})
+		got, released := p.runBoth(attempt{grace: grace, isRepeated: i > 0, only: only}, recorded)
 		found := differences(got, released)
-		v.noteAllowed(found, allowed)
+		v.noteAllowed(found)
 		v.passed = max(v.passed, len(got.names((*check).hasPassed)))
 		if i == 0 {
 			v.differ = found
@@ -60,11 +67,11 @@ func judge(p program, allowed []string) verdict {
 }
 
 // runBoth runs the program on the new code, and on the release as far as a comparison needs it.
-func (p program) runBoth(a attempt) (got, released checks) {
+func (p program) runBoth(a attempt, recorded exits) (got, released checks) {
 	got = p.run(newSide, a)
 	if !got[completion].hasFailed() {
 		a.only = got.names((*check).hasFailed)
-		if len(a.only) == 0 && len(got.names((*check).hasExit)) == 0 {
+		if len(a.only) == 0 && recorded.agree(p, got) {
 			return got, nil
 		}
 	}
@@ -72,8 +79,8 @@ func (p program) runBoth(a attempt) (got, released checks) {
 }
 
 // noteAllowed takes the allowed checks out of found.
-func (v *verdict) noteAllowed(found map[string]string, allowed []string) {
-	for _, name := range allowed {
+func (v *verdict) noteAllowed(found map[string]string) {
+	for _, name := range slices.Concat(v.allowed, v.stale) {
 		if _, differs := found[name]; differs && slices.Contains(v.stale, name) {
 			v.allowed = append(v.allowed, name)
 			v.stale = slices.DeleteFunc(v.stale, func(s string) bool { return s == name })
@@ -112,7 +119,7 @@ func (v verdict) describe(verbose bool) string {
 	var text strings.Builder
 	list := func(what string, names []string) {
 		for _, name := range names {
-			fmt.Fprintf(&text, "%s %s: %s\n", what, v.id(), name)
+			fmt.Fprintf(&text, "%s %s\n", what, v.idOf(name))
 		}
 	}
 	if verbose {
@@ -122,7 +129,6 @@ func (v verdict) describe(verbose bool) string {
 	list("fails on the release too:", v.unfit)
 	list("passed when repeated:", v.unsteady)
 	list("allowed:", v.allowed)
-	list("ALLOWED, BUT DOES NOT DIFFER:", v.stale)
 	for _, name := range slices.Sorted(maps.Keys(v.differ)) {
 		list("DIFFERS:", []string{name + "\n" + v.differ[name]})
 	}
@@ -130,27 +136,27 @@ func (v verdict) describe(verbose bool) string {
 }
 
 // summarize prints a line for each part, and returns an error for each reason to fail.
-func summarize(w io.Writer, parts []string, verdicts []verdict) (err error) {
+func summarize(w io.Writer, parts []string, verdicts []verdict, list allowed.List) (err error) {
 	for _, part := range parts {
-		var programs, passed, differ, allowed, stale, leftOut int
+		var programs, passed, differ, excused, leftOut int
 		for _, v := range verdicts {
 			if v.part == part {
 				programs, passed = programs+min(v.passed, 1), passed+v.passed
-				differ, allowed, stale = differ+len(v.differ), allowed+len(v.allowed), stale+len(v.stale)
+				differ, excused = differ+len(v.differ), excused+len(v.allowed)
 				leftOut += len(v.leftOut) + len(v.unfit)
 			}
 		}
 		fmt.Fprintf(w, "%-19s %2d programs, %3d checks passed, %d differ, %d allowed, %d left out\n",
-			part, programs, passed, differ, allowed, leftOut)
+			part, programs, passed, differ, excused, leftOut)
 		if passed == 0 {
 			err = errors.Join(err, fmt.Errorf("%s: no check has passed", part))
 		}
-		if differ > 0 {
-			err = errors.Join(err, fmt.Errorf("%s: programs of the release break", part))
-		}
-		if stale > 0 {
-			err = errors.Join(err, fmt.Errorf("%s: remove the entries that do not differ", part))
+	}
+	var found []string
+	for _, v := range verdicts {
+		for _, name := range append(slices.Sorted(maps.Keys(v.differ)), v.allowed...) {
+			found = append(found, v.idOf(name))
 		}
 	}
-	return err
+	return errors.Join(err, list.Check(found))
 }

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -60,12 +63,17 @@ func TestDifferenceIsWhatRepeatsAndTheReleaseLacks(t *testing.T) {
 		},
 		"allowed, but passes": {got: list{good}, allowed: list{"a"}, stale: list{"a"}},
 	} {
-		v := judge(replayed(c.got, c.released), c.allowed)
+		p := replayed(c.got, c.released)
+		var entries list
+		for _, check := range c.allowed {
+			entries = append(entries, p.idOf(check))
+		}
+		v := judge(p, entries, nil)
 		differ := slices.Sorted(maps.Keys(v.differ))
 		if !slices.Equal(differ, c.differ) || !slices.Equal(v.stale, c.stale) {
 			t.Errorf("%s: got %q and stale %q, want %q and %q", name, differ, v.stale, c.differ, c.stale)
 		}
-		err := summarize(io.Discard, list{"guides"}, []verdict{v})
+		err := summarize(io.Discard, list{"guides"}, []verdict{v}, entries)
 		if want := len(c.differ)+len(c.stale) > 0; (err != nil) != want {
 			t.Errorf("%s: got the error %v", name, err)
 		}
@@ -74,34 +82,52 @@ func TestDifferenceIsWhatRepeatsAndTheReleaseLacks(t *testing.T) {
 
 func TestPartThatRanNothingFails(t *testing.T) {
 	for _, output := range []string{"", "ok - a # SKIP it is not public", "not ok - a", "crash"} {
-		v := judge(replayed([]string{output}, []string{output}), nil)
-		if summarize(io.Discard, []string{"guides"}, []verdict{v}) == nil {
+		v := judge(replayed([]string{output}, []string{output}), nil, nil)
+		if summarize(io.Discard, []string{"guides"}, []verdict{v}, nil) == nil {
 			t.Errorf("%q passes", output)
 		}
 	}
-	if summarize(io.Discard, parts, nil) == nil {
+	if summarize(io.Discard, parts, nil, nil) == nil {
 		t.Error("a run without programs passes")
 	}
 }
 
-func TestEntryNeedsAReasonAndAProgram(t *testing.T) {
-	const commit, line = "62a67c0123", "62a67c0 guides/a.md: command 1\n"
-	for _, text := range []string{
-		line, "#\n" + line, "# why\n\n" + line, "# why\nguides/a.md: command 1", "1234567 a/b: c",
+func TestOnlyEntriesOfProgramsThatDoNotRunAreIgnored(t *testing.T) {
+	all := []program{{part: "guides", name: "a.md"}, {part: "guides", name: "b.md"}}
+	entries := []string{"guides/a.md: x", "guides/b.md: x", "guides/gone.md: x"}
+	chosen, got := choose(regexp.MustCompile("a.md"), all, entries)
+	want := []string{"guides/a.md: x", "guides/gone.md: x"}
+	if len(chosen) != 1 || chosen[0].name != "a.md" || !slices.Equal(got, want) {
+		t.Errorf("got %v and %q, want a.md and %q", chosen, got, want)
+	}
+}
+
+func TestReleaseRunsOnlyIfTheRecordDisagrees(t *testing.T) {
+	const released = "ok - a # exit 0\nok - b # exit 5"
+	file, guide := filepath.Join(t.TempDir(), "exits"), replayed(nil, []string{"crash", released})
+	if err := record([]program{guide}, file, options{commit: "c1", jobs: 1}); err != nil {
+		t.Fatal(err)
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		commit, got string
+		runs        bool
+	}{
+		"as recorded":     {"c1", released, false},
+		"another release": {"c2", "ok - a # exit 0", true},
+		"now fails":       {"c1", "ok - a # exit 1\nok - b # exit 5", true},
+		"now succeeds":    {"c1", "ok - a # exit 0\nok - b # exit 0", true},
+		"other output":    {"c1", "not ok - a # exit 0\nok - b # exit 5", true},
 	} {
-		if _, err := parseAllowed(text, commit); err == nil {
-			t.Errorf("%q is accepted", text)
+		p := replayed([]string{c.got}, []string{released})
+		if _, old := p.runBoth(attempt{}, parseExits(string(text), c.commit)); (old != nil) != c.runs {
+			t.Errorf("%s: got the checks %v of the release", name, old)
 		}
 	}
-	allowed, err := parseAllowed("# why\n"+line+"1234567 guides/b.md: command 2\n", commit)
-	want := []string{"command 1"}
-	if err != nil || len(allowed) != 1 || !slices.Equal(allowed["guides/a.md"], want) {
-		t.Fatalf("got %q and %v", allowed, err)
-	}
-	if err := allowed.checkPrograms([]program{replayed(nil, nil)}); err != nil {
-		t.Error(err)
-	}
-	if allowed.checkPrograms(nil) == nil {
-		t.Error("an entry without its program is accepted")
+	if record([]program{replayed(nil, []string{"not ok - a"})}, file, options{jobs: 1}) == nil {
+		t.Error("a guide that fails is recorded")
 	}
 }
