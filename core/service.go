@@ -371,8 +371,8 @@ type MemberStatus struct {
 	Disk DiskID `json:"disk,omitzero"`
 	// Place says why a voter does not count when voting by disk is on: PlaceEmpty or PlaceTaken.
 	Place string `json:"place,omitempty"`
-	// FeatureLevel is the highest that the member has announced to the leader. Zero: none. It
-	// exceeds FeatureLevel4 only if the group does, so that programs of 0.4 see the levels they know.
+	// FeatureLevel is the highest that the member has announced to the leader, up to the level of
+	// the group. Zero: none.
 	FeatureLevel FeatureLevel `json:"feature_level,omitempty"`
 	// NewestLevel is the announced level, if that is above FeatureLevel.
 	NewestLevel FeatureLevel `json:"newest_level,omitempty"`

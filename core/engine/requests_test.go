@@ -509,22 +509,15 @@ func TestRemovedNodeAnswersAtOnce(t *testing.T) {
 	}
 }
 
-func TestLargeCommandsNeedFeatureLevel3(t *testing.T) {
-	placed := members(1, 2, 3).Place(func(m core.Member) core.DiskID { return core.DiskID(m.ID) })
-	for level, sizes := range map[core.FeatureLevel][2]int{
-		core.FeatureLevel2: {MaxCommandBytes, MaxCommandBytes + 1},
-		core.FeatureLevel3: {MaxLargeCommandBytes, MaxLargeCommandBytes + 1},
-	} {
-		c := Config{Node: 1, Disk: 1, MaxLargeCommandBytes: MaxLargeCommandBytes}
-		d, n := newDeskOf(t, c, placed.AtLevel(level)), notes{}
-		heartbeat(d)
-		d.ask(n, command(1, sizes[0]))
-		d.ask(n, command(2, sizes[1]))
-		d.step()
-		err := n[2].Err
-		if sent := d.take(core.MsgForward); len(sent) != 1 || !errors.Is(err, core.ErrTooLarge) ||
-			!strings.Contains(err.Error(), fmt.Sprint("at most ", sizes[0])) {
-			t.Errorf("level %d: %d commands were forwarded, and the second got %v", level, len(sent), err)
-		}
+func TestCommandAboveTheLargeLimitIsRefused(t *testing.T) {
+	const limit = MaxLargeCommandBytes
+	d, n := follower(t, Config{Node: 1, MaxLargeCommandBytes: limit}), notes{}
+	d.ask(n, command(1, limit))
+	d.ask(n, command(2, limit+1))
+	d.step()
+	err := n[2].Err
+	if sent := d.take(core.MsgForward); len(sent) != 1 || !errors.Is(err, core.ErrTooLarge) ||
+		!strings.Contains(err.Error(), fmt.Sprint("at most ", limit)) {
+		t.Errorf("%d commands were forwarded, and the second got %v", len(sent), err)
 	}
 }

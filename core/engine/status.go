@@ -44,7 +44,7 @@ func (g *group) status(at moment) core.GroupStatus {
 		FeatureLevel: s.Membership.FeatureLevel(), DiskBytes: g.snapshotSize + g.logBytes(),
 	}
 	status.Replay = g.replay.status
-	status.Upgrading = g.raft.MembershipAt(s.Commit).FeatureLevel() < status.FeatureLevel
+	status.Upgrading = g.committedLevel() < status.FeatureLevel
 	status.UnreadyCause, status.Unready = g.unready()
 	if status.Unready != "" {
 		status.KnownIndex = g.newestKnown()
@@ -61,7 +61,7 @@ func (g *group) status(at moment) core.GroupStatus {
 			Disk:     p.Member.Disk, Place: diskProblem(s.Membership, &p),
 		}
 		if g.leads() || p.ID == g.node {
-			m.Disk, m.FeatureLevel = p.Disk, min(p.Level, max(status.FeatureLevel, alwaysShownLevel))
+			m.Disk, m.FeatureLevel = p.Disk, min(p.Level, status.FeatureLevel)
 			if p.Level > m.FeatureLevel {
 				m.NewestLevel = p.Level
 			}
@@ -140,7 +140,3 @@ func (g *group) abandon(err error, out *Effects) {
 	g.refuseReads(err, out)
 	g.endResync(core.Reply{Err: err}, out)
 }
-
-// alwaysShownLevel is the newest level of release 0.4. A member's level beyond it, and beyond that
-// of its group, is reported in MemberStatus.NewestLevel.
-const alwaysShownLevel = core.LevelShares

@@ -147,7 +147,7 @@ func (h *Host) open() error {
 	settings.Readiness, settings.Raft.API = true, h.api() // as in every server
 	if h.namesDisk {
 		settings.Disk, settings.History = h.diskID, h.history
-		settings.Raft.FeatureLevel = core.NewestFeatureLevel()
+		settings.Raft.FeatureLevel, settings.ServedLevel = core.NewestFeatureLevel(), core.ServedLevel
 		settings.NewHistory = core.HistoryID(h.ID)<<32 + core.HistoryID(h.incarnation)
 	}
 	h.handler, err = node.NewHandler(node.Config{

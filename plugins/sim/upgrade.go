@@ -6,11 +6,11 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// upgrader requests the newest feature level, which names disks, until it is committed.
+// upgrader requests core.ServedLevel until it is committed, as every server does.
 type upgrader struct{ w *World }
 
-// upgrade restarts each host so that it names its disk, and then lets the leader add the disks to
-// the membership.
+// upgrade restarts one host after the other as a node of this release, on the data of the first:
+// it names its disk, and takes no commands until the level is raised.
 func (w *World) upgrade() {
 	w.namesDisks = true
 	for i, h := range w.Hosts {
@@ -27,11 +27,11 @@ func (w *World) upgrade() {
 
 func (u upgrader) ask() {
 	w := u.w
-	if w.changesClosed() || w.oracle == nil || w.oracle.membership.Placed {
+	if w.oracle == nil || w.oracle.membership.FeatureLevel() >= core.ServedLevel {
 		return
 	}
 	if h := w.Leader(); h != nil {
-		data, err := json.Marshal(core.Change{Level: core.NewestFeatureLevel()})
+		data, err := json.Marshal(core.Change{Level: core.ServedLevel})
 		if err != nil {
 			w.Fail("workload", "encode a change: %v", err)
 			return
