@@ -73,7 +73,7 @@ var causeLearnerGone = declareCause(cause{
 	name: "learner_gone", severity: Warning, subject: subjectHealing,
 	page: "docs/operate/nodes.md#healing",
 	meaning: "A learner is silent and holds no replica, as after the replacement of its host. It " +
-		"blocks `cluster upgrade` and `log purge`, and before that upgrade it can block `machine drop`.",
+		"blocks `cluster upgrade` and `log purge`.",
 })
 
 // goneLearners reports all departed learners in one finding.
@@ -82,10 +82,9 @@ func goneLearners(v *View) []Finding {
 		return nil
 	}
 	f := finding(Warning, causeLearnerGone, v.gone, "%s without replicas (%s) can hold up cluster "+
-		"upgrade, log purge and machine drop", count(len(v.gone), "silent learner"), namesOfFirst(v.gone))
-	f.saw("a learner that returns is a spare again; from feature level %d on, a leader that has not "+
-		"heard one for 24 hours removes it, unless it is drained, or ran with --learner or --id",
-		core.LevelTransient)
+		"upgrade and log purge", count(len(v.gone), "silent learner"), namesOfFirst(v.gone))
+	f.saw("a learner that returns is a spare again; a leader that has not heard one for 24 hours " +
+		"removes it, unless it is drained, or ran with --learner or --id")
 	remove := run("raft-client cluster remove")
 	for _, id := range f.Nodes {
 		remove.Command = append(remove.Command, fmt.Sprint(id))

@@ -151,8 +151,7 @@ func (v *View) uncheckedFiles() (list []string) {
 	for _, r := range v.answered() {
 		files := r.Node.Status.Files
 		if files == nil {
-			list = append(list, quote.Sprintf("the files of node %d: it reports no check, as releases "+
-				"before 0.5 make none", r.ID))
+			list = append(list, quote.Sprintf("the files of node %d: it reports no check", r.ID))
 			continue
 		}
 		if ago := age(files.AgoMS); ago >= age(files.PeriodMS)+oldCheck+age(10*files.TookMS) {

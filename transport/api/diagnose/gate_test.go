@@ -54,14 +54,6 @@ func TestUpgradeWaitsForAGateThatCanPass(t *testing.T) {
 	}{
 		"all is well":    {func(*hosting) {}, bySafez},
 		"a node is lost": {func(h *hosting) { h.kill(3) }, bySafez},
-		"a node of 0.7": {func(h *hosting) {
-			groupOf(&h.nodes[0]).Members[1].NewestLevel = core.FeatureLevel7
-		}, byStatus},
-		"the level of 0.2": {func(h *hosting) {
-			for i := range h.nodes {
-				groupOf(&h.nodes[i]).FeatureLevel = core.FeatureLevel2
-			}
-		}, byStatus},
 		"two voters": {func(h *hosting) {
 			groupOf(&h.nodes[0]).Members[2].Role = "learner"
 		}, byStatus},

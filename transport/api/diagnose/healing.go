@@ -91,11 +91,6 @@ func (v *View) startReplacement(r *Replica) Step {
 	return step
 }
 
-// supports reports whether the program of a member is known to support a feature level.
-func (r *Replica) supports(level core.FeatureLevel) bool {
-	return r.Member != nil && max(r.Member.FeatureLevel, r.Member.NewestLevel) >= level
-}
-
 var causeHealing = declareCause(cause{
 	name: "healing", severity: Warning, subject: subjectHealing,
 	page:    "docs/operate/nodes.md#healing",
@@ -140,7 +135,7 @@ var stuckCauses = map[string]struct {
 }{
 	core.StuckSingle:     {"there is no other replica to copy", false, ""},
 	core.StuckNoMajority: {"no majority of the replicas answers", false, ""},
-	core.StuckLevel:      {"the feature level is too low", false, ""},
+	core.StuckLevel:      {"the feature level is too low", false, ""}, // from a leader of 0.9
 	core.StuckNoNode:     {"each other node is silent, is drained or has a replica", true, ""},
 	core.StuckZone: {"each free node would give its zone a majority", true,
 		"the zone of the silent node, or a new zone"},

@@ -183,6 +183,7 @@ func TestWhyNamesTheWrongFileOfTLS(t *testing.T) {
 		return func(w []Node) {
 			withCertificates(w, year, 1, 2, 3)
 			w[2].Status.Certificates[0].Error = "none of the authorities in /c/ca.pem has signed it"
+			w[2].Status.Certificates[0].UnsignedBy = "/c/ca.pem"
 			if there != "" {
 				cut(w, 1, 3, there, back)
 			}

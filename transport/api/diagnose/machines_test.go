@@ -235,8 +235,7 @@ var machineCases = map[string]struct {
 	"an earlier data directory has a replica that was moved": {func(h *hosting) {
 		h.only(0, 1)
 		h.Directory.Groups[0].Removed = nil
-	}, "unknown_replica", 0, []string{"old replicas of machine m0 remain after a move",
-		"m0: node 3 has entries up to 50; the machine runs on the nodes [1]"}},
+	}, "", 0, nil}, // the node is about to delete it
 	"the directory was set back to before a move": {func(h *hosting) {
 		h.Directory.Groups[0].Replicas = []core.NodeID{1, 2}
 	}, "replica_fails unknown_replica", 1, []string{"may have rolled the list of machines back"}},

@@ -170,7 +170,7 @@ var causeUnknownReplica = declareCause(cause{
 
 // unknownReplicas detects replicas that the directory neither wants nor tells a node to delete.
 func unknownReplicas(v *View) []Finding {
-	f, moved := newMerged(Warning, causeUnknownReplica), newMerged(Warning, causeUnknownReplica)
+	f := newMerged(Warning, causeUnknownReplica)
 	for _, h := range v.census.Nodes {
 		for _, r := range h.Replicas {
 			if g := v.census.Directory.Group(r.Group); g != nil {
@@ -178,33 +178,19 @@ func unknownReplicas(v *View) []Finding {
 					continue
 				}
 			}
-			switch m := v.movedFrom(r.Group, h.Node); {
-			case m == nil:
-			case m.Leader.Group.FeatureLevel >= core.LevelStalledMoves:
+			if v.movedFrom(r.Group, h.Node) != nil {
 				continue // the node is about to delete it
-			default:
-				moved.add(m.group.Name, []core.NodeID{h.Node}, "node %d has entries up to %d; the machine "+
-					"runs on the nodes %v", h.Node, r.LastIndex, m.group.Replicas)
-				continue
 			}
 			f.add(nameOf(r), []core.NodeID{h.Node}, "node %d has group %d, with entries up to %d", h.Node,
 				r.Group, r.LastIndex)
 		}
 	}
-	return slices.Concat(
-		moved.end("old replicas of %s remain after a move; they are kept, and serve no client",
-			func(string) {
-				moved.saw("this follows when an earlier data directory is put back; after tidelock " +
-					"cluster upgrade, the node deletes them")
-				moved.adviseToReplace()
-			}),
-		f.end("the cluster does not list replicas of %s that nodes have; they are kept, and serve no "+
-			"client",
-			func(string) {
-				f.saw("an earlier data directory may have been put back, or a restore or a recovery of the " +
-					"cluster may have rolled the list of machines back")
-				f.adviseToReplace()
-			}))
+	return f.end("the cluster does not list replicas of %s that nodes have; they are kept, and serve "+
+		"no client", func(string) {
+		f.saw("an earlier data directory may have been put back, or a restore or a recovery of the " +
+			"cluster may have rolled the list of machines back")
+		f.adviseToReplace()
+	})
 }
 
 // adviseToReplace adds the remedy for replicas that no command deletes: their node leaves.

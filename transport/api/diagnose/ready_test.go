@@ -29,6 +29,9 @@ func TestEachReasonOfAReplicaHasAFinding(t *testing.T) {
 			h := newHosting()
 			g := pick(h)
 			g.UnreadyCause, g.Unready = code, "because of "+code
+			if code == core.UnreadyOldMember && cause == "not_ready" {
+				cause = "version_skew"
+			}
 			v := NewView(h.nodes)
 			v.setCensus(&h.Census)
 			if list, text := adviceOn(v, cause); !strings.Contains(text, g.Unready) ||

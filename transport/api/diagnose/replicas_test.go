@@ -42,11 +42,8 @@ func TestMachineWithoutItsLastReplicaIsNotReduced(t *testing.T) {
 func TestRestoreWithFewerReplicasKeepsTheWantedNumber(t *testing.T) {
 	h := recovered()
 	h.Directory.Groups[7].Replicas = []core.NodeID{4, 5, 6, 7, 8}
-	for level, want := range map[core.FeatureLevel]bool{4: false, core.LevelWanted: true} {
-		groupOf(&h.nodes[0]).FeatureLevel = level
-		_, text := adviceOn(h.view(), "machine_no_quorum")
-		if strings.Contains(text, "--replicas 3 --wanted-replicas 5") != want {
-			t.Errorf("at level %d: got %s", level, text)
-		}
+	_, text := adviceOn(h.view(), "machine_no_quorum")
+	if !strings.Contains(text, "--replicas 3 --wanted-replicas 5") {
+		t.Errorf("got %s", text)
 	}
 }

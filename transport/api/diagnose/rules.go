@@ -9,6 +9,7 @@ type rule func(*View) []Finding
 var nodeRules = []rule{
 	startsWithoutRoom, loading, cannotGrow, refused, notAsked, waitingNodes, forming,
 	each((*View).all, olderCopy), each((*View).answered, unconfirmed),
+	besideOldMember, refusedRaise,
 	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
 	wrongCertificate,
 	unresolvedName, wrongPort, partitioned, each((*View).answered, starting),

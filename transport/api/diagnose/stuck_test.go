@@ -113,7 +113,7 @@ func TestDropWaitsForDeadLearnersBelowLevel8(t *testing.T) {
 		return h
 	}
 	h := at(7)
-	wantText(t, h, "learner_gone", "machine drop", "cluster remove 4 5")
+	wantText(t, h, "learner_gone", "log purge", "cluster remove 4 5")
 	h.changed(1, directory.Dropped, time.Second).Settled = 1
 	wantText(t, h, "down", "cluster remove 4", "cluster remove 5")
 }

@@ -56,8 +56,8 @@ func TestRewordingChangesNoFinding(t *testing.T) {
 }
 
 func TestRewordingChangesNoAdviceOnAuthorities(t *testing.T) {
-	old := &core.CertificateStatus{Error: "none of the authorities in /c/ca.pem has signed it"}
-	want := findingsFor(core.PeerStatus{Error: foreign}, old)
+	own := &core.CertificateStatus{Error: "none has signed it", UnsignedBy: "/c/ca.pem"}
+	want := findingsFor(core.PeerStatus{Error: foreign}, own)
 	got := findingsFor(core.PeerStatus{Error: "who?", Cause: trouble.UnknownAuthority},
 		&core.CertificateStatus{Error: "a stranger's", UnsignedBy: "/c/ca.pem"})
 	if got != want || !strings.Contains(got, "put a certificate signed by the CA of the other nodes") {

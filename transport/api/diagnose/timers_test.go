@@ -8,25 +8,18 @@ import (
 )
 
 func TestFailedTimersAreFound(t *testing.T) {
-	const upgrade = "raft-client cluster upgrade"
 	lost := core.TimerStatus{Lost: 2, Command: "charge", Code: "no_funds"}
 	held := core.TimerStatus{Held: 1, Command: "charge", Code: "no_funds"}
 	for name, c := range map[string]struct {
 		timers             core.TimerStatus
-		isOld              bool // the feature level has no language 8
 		cause, text, steps string
 	}{
-		"held": {held, false, "timers_held", "has 1 held timer", "timers list --held"},
-		"lost": {lost, false, "timers_lost", "has lost 2 timers", "raft-client script upgrade"},
-		"old":  {lost, true, "timers_lost", "has lost 2 timers", upgrade},
+		"held": {held, "timers_held", "has 1 held timer", "timers list --held"},
+		"lost": {lost, "timers_lost", "has lost 2 timers", "raft-client script upgrade"},
 	} {
 		nodes := healthyNodes()
 		for i := range nodes {
-			g := groupOf(&nodes[i])
-			nodes[i].Status.Timers, g.FeatureLevel = c.timers, core.LevelLanguage8
-			if c.isOld {
-				g.FeatureLevel--
-			}
+			nodes[i].Status.Timers = c.timers
 		}
 		found, advice := adviceOn(NewView(nodes), c.cause)
 		if len(found) != 1 || found[0].Severity != Warning || !strings.Contains(found[0].Text, c.text) {
@@ -36,9 +29,6 @@ func TestFailedTimersAreFound(t *testing.T) {
 			if !strings.Contains(advice, want) {
 				t.Errorf("%s: got %s, want %q", name, advice, want)
 			}
-		}
-		if got := strings.Contains(advice, upgrade); got != c.isOld {
-			t.Errorf("%s: the advice has %q: got %t, want %t", name, upgrade, got, c.isOld)
 		}
 	}
 }

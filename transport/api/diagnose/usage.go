@@ -51,7 +51,7 @@ func (f *Finding) explainDisk(id core.NodeID, d *core.DiskStatus) {
 		f.saw("%d of %d inodes are free", d.FreeInodes, d.Inodes)
 	}
 	u := d.Usage
-	if u == nil { // a version before 0.5
+	if u == nil {
 		return
 	}
 	if isLowOnInodes(d) {

@@ -99,32 +99,6 @@ func TestVotersWhoseDiskHasNoPlaceDoNotCount(t *testing.T) {
 	}
 }
 
-// TestUpgradeIsCalledToMind expects a warning only if all members can count votes by disk.
-func TestUpgradeIsCalledToMind(t *testing.T) {
-	for name, c := range map[string]struct {
-		change func(w []Node)
-		want   bool
-	}{
-		"all can":             {func([]Node) {}, true},
-		"one does not answer": {func(w []Node) { silent(w, 3) }, false},
-		"an earlier version":  {func(w []Node) { w[2].Status.DiskID = 0 }, false},
-		"done":                {placed, false},
-	} {
-		w := healthyNodes()
-		for i := range w {
-			w[i].Status.DiskID = core.DiskID(i + 1)
-		}
-		c.change(w)
-		findings := NewView(w).checkedFindings()
-		got := slices.ContainsFunc(findings, func(f Finding) bool {
-			return f.Cause == "not_upgraded" && f.Severity == Warning
-		})
-		if got != c.want {
-			t.Errorf("%s: got %+v", name, findings)
-		}
-	}
-}
-
 func TestLevelBelowThatOfAllMembersIsReported(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(w []Node)
