@@ -208,21 +208,19 @@ released: build ## open the data, repeat the requests and run the program of eac
 compatible: ## run the guides, scripts and package tests of the last release on this code: RELEASE=commit RUN=regexp RECORD=1
 	.ci/compatible $(RELEASE)
 
-upgrade: ## upgrade a cluster from each released version under 16 clients, and one node back: PARTS=
-	for commit in $(RELEASED); do \
-		.ci/upgrade $$commit $(or $(PARTS),wal:tcp pebble:grpc bbolt:http) || exit; done
+upgrade: ## upgrade a cluster from the last release under 16 clients, and take it back: PARTS=
+	.ci/upgrade $(lastword $(RELEASED)) $(or $(PARTS),wal:tcp pebble:grpc bbolt:http)
 	.ci/upgrade-discovery $(lastword $(RELEASED))
 
 test-install: ## type the README in a clone of the last commit; install its clients, and it as a module
 	cli/packaging/clone_test.sh
 	cli/packaging/module_test.sh
 
-# b96e3fc is 0.3, whose package has three separate programs.
-test-package: ## install and run the .deb in a new Debian root with systemd, also over 0.3; needs root
-	cli/packaging/test.sh b96e3fc
+test-package: ## install and run the .deb in a new Debian root with systemd, also over the last release; needs root
+	cli/packaging/test.sh $(lastword $(RELEASED))
 
 test-docker: ## run docker-compose.yml through failures, a partition and a rolling upgrade
-	examples/docker/test.sh $(firstword $(RELEASED))
+	examples/docker/test.sh $(lastword $(RELEASED))
 
 soak: build ## run examples/shop in three containers, under load and an operator's events: FOR=75m DIR=/var/tmp
 	go run ./cli/internal/lab/soak -for $(or $(FOR),75m) -dir $(or $(DIR),/var/tmp)

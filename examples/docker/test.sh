@@ -9,7 +9,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 . .ci/checks
 
-released=${1:-$(sed -n 's/^RELEASED := \([^ ]*\).*/\1/p' Makefile)}
+released=${1:-$(sed -n 's/^RELEASED := .* //p' Makefile)}
 project=tidelock-test-$$
 work=$(mktemp -d)
 nodes=(1 2 3 4 5)
@@ -260,8 +260,7 @@ build_balancer() {
 test_upgrade() {
 	local n state old='map(select(.version == "released")) | length'
 	rm "$work/answers"
-	TIDELOCK_IMAGE=$project:old quietly compose up -d "${nodes[@]/#/node}"
-	quietly compose up -d gateway # the released version has none
+	TIDELOCK_IMAGE=$project:old quietly compose up -d "${nodes[@]/#/node}" gateway
 	serving
 	start_writes
 	for n in "${nodes[@]}"; do

@@ -109,7 +109,6 @@ pass "a purge stops the node, and keeps its data"
 
 rm -r /var/lib/tidelock/node1 /etc/systemd/system/tidelock.service.d
 quietly dpkg --install released/*.deb
-[ ! /usr/bin/raft-node -ef /usr/bin/tidelock ] || fail "the earlier release has links already"
 quietly systemctl enable --now tidelock
 eventually tidelock ready --config $config
 prints '^OK' raft-client put greeting earlier
@@ -121,7 +120,7 @@ prints '^earlier$' raft-client get greeting
 prints "^$pid$" unit MainPID
 systemctl restart tidelock
 eventually prints '^earlier$' raft-client get greeting
-pass "links replace the programs of an earlier release, whose node keeps running and its data"
+pass "the package replaces that of the last release, whose node keeps running and its data"
 
 # The service and two more processes read the file, edited as its comments say. Loopback addresses
 # stand for hosts.

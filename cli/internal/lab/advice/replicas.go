@@ -33,6 +33,6 @@ func (o *operator) restoreReplicas() {
 		o.Pass(settleTime)
 	}
 	g := o.Rest().Find(replicated, directory.Ready)
-	o.demand(ruleCured, "replicas", g == nil || len(g.Replicas) == 3 || beganOld(o) && g.Wanted == 0,
+	o.demand(ruleCured, "replicas", g == nil || len(g.Replicas) == 3,
 		"after the cure, the machine with three replicas is %+v", g)
 }

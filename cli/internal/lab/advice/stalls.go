@@ -38,7 +38,7 @@ func stallOnMemory(o *operator, _ *host) bool {
 // dispensable returns a node with a replica that may stall, and without the only one of a machine.
 // It returns nil if there is none, or other loads would meet the lack of room.
 func (o *operator) dispensable() *host {
-	if o.hasOtherLoads() || beganOld(o) || len(o.voters()) < 3 {
+	if o.hasOtherLoads() || len(o.voters()) < 3 {
 		return nil
 	}
 	ids := o.Rest().Find(replicated, directory.Ready).Replicas

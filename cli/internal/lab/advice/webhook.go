@@ -35,7 +35,7 @@ func (o *operator) webhookPart() whole.Part {
 	}
 	return whole.Part{
 		Name: "webhook-mistakes", Kind: whole.Command, Odds: 14, Requires: []string{"tally"},
-		Needs: []whole.Trait{whole.NewestLevel, whole.ExactClocks},
+		Needs: []whole.Trait{whole.ExactClocks},
 		Prepare: func(*whole.World) {
 			o.tally.placed[0].Script, o.tally.placed[0].HasRoutes = withRoute(""), true
 		},

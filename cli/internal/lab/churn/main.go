@@ -33,12 +33,10 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
-	"github.com/tidelock-raft/tidelock/core"
 )
 
 type options struct {
 	from      string
-	level     uint
 	store     string
 	transport string
 	clients   int
@@ -52,8 +50,6 @@ func main() {
 	o := options{out: os.Stdout}
 	flag.StringVar(&o.from, "from", "", "directory with raft-node and raft-client of a released "+
 		"version: upgrade a cluster from it to this one instead")
-	flag.UintVar(&o.level, "level", 0, "with -from: the newest feature level of the released "+
-		"version; default: one without named machines")
 	flag.StringVar(&o.store, "store", "wal", "store of the nodes")
 	flag.StringVar(&o.transport, "transport", "tcp", "transport of the nodes")
 	flag.IntVar(&o.clients, "clients", 64, "number of clients")
@@ -93,9 +89,6 @@ func run(ctx context.Context, o options) (passed bool, err error) {
 	flags := []string{"--store", o.store, "--transport", o.transport}
 	if o.from != "" {
 		first, todo = o.from, upgrade(o.from, dir)
-		if level := core.FeatureLevel(o.level); level >= core.LevelDirectory {
-			todo = upgradeWithMachines(o.from, dir, level)
-		}
 		flags = append(flags, "--snapshot-entries", "2000") // so that logs are cut
 	}
 	c, err := newCluster(ctx, dir, first, flags...)

@@ -23,7 +23,7 @@ const recordTime = 1500 * time.Millisecond
 func fullDiskKills() whole.Part {
 	return whole.Part{
 		Name: "full-disk-kills", Kind: whole.Fault, Odds: 10, Requires: []string{"full-disks"},
-		Needs: []whole.Trait{whole.NewestLevel, whole.Kept, whole.DefaultLimits}, // for its machine
+		Needs: []whole.Trait{whole.Kept, whole.DefaultLimits}, // for its machine
 		Strikes: []whole.Strike{
 			{Name: "kill after a drop on a full disk", Weight: 15, AtRest: true, Begin: dropOnFullDisk},
 			{Name: "kill after a snapshot on a full disk", Weight: 5, AtRest: true, Begin: lagOnFullDisk},

@@ -22,7 +22,7 @@ const (
 // healing returns the episode in which a platform replaces hosts, and no operator acts.
 func healing() whole.Part {
 	p := changing(episode("healing", replaceHosts))
-	p.Odds, p.Needs = 85, append(p.Needs, whole.NewestLevel)
+	p.Odds = 85
 	p.Prepare = func(w *whole.World) { w.Options.Discovery.ReplaceAfter = replaceAfter }
 	begin := p.Strikes[0].Begin
 	p.Strikes[0].Weight = 60

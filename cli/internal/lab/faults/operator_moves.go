@@ -242,8 +242,7 @@ func (o *operator) move(name string, words ...any) outcome {
 	o.change(words...)
 	r := o.run(words...)
 	mayCrawl := o.IsSlow || o.Truth.LacksRoom() || o.Has("full-disks")
-	if r.code != directory.CodePending || name == core.DefaultMachine || mayCrawl ||
-		!o.Keeps(whole.NewestLevel) { // a lower level does not record that a move has stalled
+	if r.code != directory.CodePending || name == core.DefaultMachine || mayCrawl {
 		return r
 	}
 	before := o.unfinishedMoves()

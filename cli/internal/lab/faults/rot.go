@@ -168,8 +168,7 @@ func putOlderCopyBack(w *whole.World) bool {
 	}
 	w.Unsettle(fmt.Sprint("copy the directory of node ", id))
 	putBack := CopyDisk(w, id)
-	isReleased := w.Keeps(whole.NewestLevel) // a lower level keeps a replica that has moved away
-	if w.Rand.IntN(2) == 0 && isReleased && !w.Truth.LacksRoom() && w.Keeps(whole.Kept) {
+	if w.Rand.IntN(2) == 0 && !w.Truth.LacksRoom() && w.Keeps(whole.Kept) {
 		_, _ = w.Try("cluster drain --wait 4s", id) // it fails without a node to move to
 		w.Rest()
 		w.Must("cluster drain --cancel", id)

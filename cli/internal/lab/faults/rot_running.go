@@ -81,7 +81,7 @@ func (r *rot) damageInUse(id core.NodeID, machine string, g core.GroupID) (stays
 		}
 		w.Note("%s %s", d.Name, name)
 		DamageFiles(w, id, d, filesOf(w, id, name)...)
-		return name == nodedir.IdentityName && w.Keeps(whole.NewestLevel)
+		return name == nodedir.IdentityName
 	case 1:
 		d := whole.Pick(w, Damages...)
 		w.Note("%s the snapshots of %s", d.Name, machine)

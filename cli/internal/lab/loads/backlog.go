@@ -67,7 +67,7 @@ func backlog() []whole.Part {
 	return []whole.Part{{
 		Name: "backlog", Kind: whole.Work, Odds: 12,
 		OnlyBecause: "it checks what leaves a node, which does not depend on the entrance",
-		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel, whole.ExactClocks, whole.LargeDisks},
+		Needs:       []whole.Trait{whole.Kept, whole.ExactClocks, whole.LargeDisks},
 		Causes:      []string{"calls_fail", "call_fails"},
 		Prepare: func(w *whole.World) {
 			l.machine, l.addr = w.Place("backlog", depotScript), w.NewAddr()

@@ -71,7 +71,7 @@ func deadlines() []whole.Part {
 	return []whole.Part{{
 		Name: "deadlines", Kind: whole.Work, Odds: 12,
 		OnlyBecause: "it checks what leaves a node, which does not depend on the entrance",
-		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel, whole.ExactClocks, whole.LargeDisks},
+		Needs:       []whole.Trait{whole.Kept, whole.ExactClocks, whole.LargeDisks},
 		Causes:      []string{"calls_fail", "call_fails", "calls_forbidden", "calls_held"},
 		Prepare: func(w *whole.World) {
 			l.machine, l.addr = w.Place("deadlines", courierScript), w.NewAddr()

@@ -10,7 +10,7 @@ func deliveries() []whole.Part {
 	var m *whole.Machine
 	return []whole.Part{{
 		Name: "deliveries", Kind: whole.Work, Odds: 20, OnlyBecause: "it checks routes and webhooks",
-		Needs:  []whole.Trait{whole.Kept, whole.ExactClocks, whole.NewestLevel},
+		Needs:  []whole.Trait{whole.Kept, whole.ExactClocks},
 		Causes: []string{"webhook_fails", "webhook_refused", "script_mismatch"},
 		Prepare: func(w *whole.World) {
 			m = w.Place("deliveries", rules.DeliveriesScript(1))

@@ -11,7 +11,7 @@ func documents() []whole.Part {
 	return []whole.Part{{
 		Name: "documents", Kind: whole.Work, Odds: 20, Entrances: rules.APIs(),
 		OnlyBecause: "a route hides why a write fails, and a timer or an answer that fails is held",
-		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel},
+		Needs:       []whole.Trait{whole.Kept},
 		Causes:      []string{"function_crashes"}, // a row that does not fit is a mistake of the script
 		Prepare:     func(w *whole.World) { m = w.Place("documents", rules.DocumentsScript) },
 		Start: func(w *whole.World) whole.Load {

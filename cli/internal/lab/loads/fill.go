@@ -36,7 +36,7 @@ func fill(name string, odds int, kind rules.ShelfKind, entrances []rules.Entranc
 		Name: name, Kind: whole.Work, Odds: odds, Requires: []string{"small-disks"},
 		Entrances: entrances, OnlyBecause: "a built-in machine has no routes, timers or services",
 		Claims: []string{"the room on the disks"},
-		Needs:  []whole.Trait{whole.Kept, whole.NewestLevel, whole.ExactClocks},
+		Needs:  []whole.Trait{whole.Kept, whole.ExactClocks},
 		Prepare: func(w *whole.World) {
 			l.large = w.Place(name, kind.Script())
 			l.small = w.PlaceNamed("small", rules.KVShelf.Script())

@@ -32,7 +32,7 @@ func goUpgrades() []whole.Part {
 	return []whole.Part{{
 		Name: "go-upgrades", Kind: whole.Work, Odds: 12,
 		OnlyBecause: "a machine in Go has no routes or timers",
-		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel},
+		Needs:       []whole.Trait{whole.Kept},
 		Claims:      []string{whole.DefaultMachine, "the programs of the nodes"},
 		Configure: func(_ *whole.World, c *server.Config) {
 			version := fmt.Sprint(l.versionOf(c.ID))

@@ -61,8 +61,8 @@ func Greedy(name string, odds int, ways, tables []rules.Way) whole.Part {
 			p.Entrances = append(p.Entrances, e)
 		}
 	}
-	if ways[0].Shrink != 0 { // below that level, keys and sessions have no shares
-		p.Needs, p.Breaks = append(p.Needs, whole.NewestLevel), []whole.Trait{whole.DefaultLimits}
+	if ways[0].Shrink != 0 {
+		p.Breaks = []whole.Trait{whole.DefaultLimits}
 	}
 	return p
 }
@@ -76,10 +76,10 @@ func waysBy(e rules.Entrance, ways []rules.Way) []rules.Way {
 func (l *greedyLoad) prepare(w *whole.World) {
 	l.issuer.Issuer, l.addr = rules.NewIssuer("crowd", w.NewAddr()), w.NewAddr()
 	own := slices.IndexFunc(w.Parts, func(p whole.Part) bool { return p.Name == l.name })
-	e, isNewest := w.Parts[own].Entrances[0], w.Keeps(whole.NewestLevel)
+	e := w.Parts[own].Entrances[0]
 	l.way = whole.Pick(w, waysBy(e, l.ways)...)
-	script := rules.CrowdScript(isNewest)
-	if l.tables != nil && isNewest && w.Keeps(whole.LargeDisks) && w.Rand.IntN(5) < 2 {
+	script := rules.CrowdScript(true)
+	if l.tables != nil && w.Keeps(whole.LargeDisks) && w.Rand.IntN(5) < 2 {
 		tables := waysBy(e, l.tables)
 		last := len(tables) - 1 // it costs most
 		table := tables[whole.Pick(w, 0, max(last-1, 0), last)]
@@ -116,10 +116,8 @@ func (l *greedyLoad) configure(w *whole.World, c *server.Config) {
 	whole.AddService(c, rules.CrowdService, server.Service{
 		URL: "http://" + l.addr, Allow: []string{"*"},
 	})
-	if w.Keeps(whole.NewestLevel) {
-		w.OpenRoutes(c, l.machines[0].Name)
-		c.Webhooks[rules.CrowdWebhook] = c.Webhooks["body"]
-	}
+	w.OpenRoutes(c, l.machines[0].Name)
+	c.Webhooks[rules.CrowdWebhook] = c.Webhooks["body"]
 	if l.table != nil || l.way.Shrink == 1 {
 		c.SnapshotEntries = 0 // the state gets large
 	}
@@ -172,8 +170,7 @@ func (l *greedyLoad) start(w *whole.World) whole.Load {
 	hasRedis := m.Entrance == rules.Redis ||
 		m.Name == core.DefaultMachine && !slices.ContainsFunc(w.Parts, claimsRedis)
 	cc := rules.CrowdConfig{
-		HasWebhook: w.Keeps(whole.NewestLevel), HasRedis: hasRedis,
-		DialFrom: startVisitors(w), Budgets: l.allBudgets, Judge: w.Judge,
+		HasRedis: hasRedis, DialFrom: startVisitors(w), Budgets: l.allBudgets, Judge: w.Judge,
 	}
 	addUser(w, l.issuer.Name, "write")
 	cc.Modest = [...]string{

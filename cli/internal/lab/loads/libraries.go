@@ -56,7 +56,7 @@ func (l *libraryLoad) part(name string, odds int) whole.Part {
 	}
 	return whole.Part{
 		Name: name, Kind: whole.Work, Odds: odds, OnlyBecause: "its subject is the push of a script",
-		Needs:     []whole.Trait{whole.Kept, whole.NewestLevel},
+		Needs:     []whole.Trait{whole.Kept},
 		Claims:    []string{"the programs of the nodes"},
 		Configure: func(_ *whole.World, c *server.Config) { l.programs.Configure(c) },
 		Start:     l.start,

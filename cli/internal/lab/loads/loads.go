@@ -32,7 +32,6 @@ func Parts() []whole.Part {
 		signUps(),
 
 		settings(),
-		upgrade(),
 		savings(),
 		moments(),
 		undos(),

@@ -11,7 +11,7 @@ func ordered() []whole.Part {
 	return []whole.Part{{
 		Name: "ordered", Kind: whole.Work, Odds: 20, Entrances: []rules.Entrance{rules.Batch},
 		OnlyBecause: "only a batch can ask for an order",
-		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel},
+		Needs:       []whole.Trait{whole.Kept},
 		Prepare:     func(w *whole.World) { m = w.Place("ordered", rules.OrderScript) },
 		Start: func(w *whole.World) whole.Load {
 			clients := rules.StartOrdered(w.Create(m), w.Truth, m.Name, w.Judge("order", rules.OrderSays))

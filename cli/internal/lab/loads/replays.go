@@ -31,7 +31,7 @@ func replays() []whole.Part {
 	return []whole.Part{{
 		Name: "changed-library", Kind: whole.Work, Odds: 15,
 		OnlyBecause: "its subject is the start of a node",
-		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel, whole.LargeDisks},
+		Needs:       []whole.Trait{whole.Kept, whole.LargeDisks},
 		Claims:      []string{"the programs of the nodes"},
 		Prepare:     func(w *whole.World) { l.machine = w.PlaceNamed("changed-library", whole.Noting) },
 		Configure:   func(_ *whole.World, c *server.Config) { l.programs.Configure(c) },

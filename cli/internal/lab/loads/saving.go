@@ -74,11 +74,10 @@ func (l *savingLoad) start(w *whole.World) {
 }
 
 func drawLife(w *whole.World, name string) *rules.Life {
-	life := &rules.Life{Name: name, Replicas: whole.Pick(w, replicaCounts(w)...)}
-	if w.Keeps(whole.NewestLevel) {
-		life.MaxSize = whole.Pick[int64](w, 0, 1<<30, 2<<30)
+	return &rules.Life{
+		Name: name, Replicas: whole.Pick(w, replicaCounts(w)...),
+		MaxSize: whole.Pick[int64](w, 0, 1<<30, 2<<30),
 	}
-	return life
 }
 
 // create creates a machine while there is no fault, and starts its client.

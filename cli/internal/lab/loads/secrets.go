@@ -18,7 +18,7 @@ func secrets() []whole.Part {
 	var m *whole.Machine
 	return []whole.Part{{
 		Name: "secrets", Kind: whole.Work, Odds: 15, Entrances: rules.Entrances(),
-		Needs:   []whole.Trait{whole.Kept, whole.NewestLevel},
+		Needs:   []whole.Trait{whole.Kept},
 		Prepare: func(w *whole.World) { m = w.Place("secrets", rules.RaffleScript()) },
 		Start: func(w *whole.World) whole.Load {
 			clients := rules.StartRaffle(w.Create(m), w.Truth, m.Name, secretsJudge(w))

@@ -3,13 +3,10 @@ package loads
 import (
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
-	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -54,7 +51,7 @@ func (l *settingsLoad) prepare(w *whole.World) {
 		if counts := replicaCounts(w); l.machines != nil || !slices.Contains(counts, m.Replicas) {
 			m.Replicas = whole.Pick(w, counts...)
 		}
-		if l.machines != nil && w.Keeps(whole.NewestLevel) {
+		if l.machines != nil {
 			m.MaxSize = drawLimit(w)
 		}
 		l.machines = append(l.machines, m)
@@ -70,9 +67,6 @@ func (l *settingsLoad) start(w *whole.World) whole.Load {
 		l.clients.Follow(m.Name, m.Replicas, m.MaxSize)
 	}
 	original := l.machines[0].Name
-	if !w.Keeps(whole.NewestLevel) {
-		copyMachine(w, original, "settings-early")
-	}
 	return whole.Load{Tell: l.clients.Tell, Finish: func() []rules.Verdict {
 		l.clients.Stop()
 		copyMachine(w, original, "settings-copy")
@@ -120,17 +114,10 @@ func (l *settingsLoad) order(w *whole.World, o rules.Order) {
 	o.Begin = time.Now()
 	isDisturbed, err := interruptible(w, o.Words()...)
 	o.End, o.Err = time.Now(), err
-	if err != nil && strings.Contains(err.Error(), access.CodeNotUpgraded) {
-		return // it has no effect
-	}
 	after := w.Look()
-	if isWhole := !isDisturbed && after.Down+after.Unseen == 0; isWhole && err == nil {
-		level := after.Level(core.DefaultMachine)
-		w.Judge("early settings", "A machine is set only once the cluster has the feature level.").
-			Holds("commands", level >= core.LevelMaxSize, "%v succeeds at level %d", o.Words(), level)
-		if isOnlyMove(o, before.Directory, after.Directory) {
-			o.After = &after
-		}
+	isWhole := !isDisturbed && after.Down+after.Unseen == 0
+	if isWhole && err == nil && isOnlyMove(o, before.Directory, after.Directory) {
+		o.After = &after
 	}
 	l.clients.Record(o)
 }

@@ -25,7 +25,7 @@ func signUps() []whole.Part {
 	return []whole.Part{{
 		Name: "sign-ups", Kind: whole.Work, Odds: 20,
 		OnlyBecause: "a sign-up is no call of a script",
-		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel},
+		Needs:       []whole.Trait{whole.Kept},
 		Causes:      []string{"service_shared"}, // the grant of provision limits a user to some machines
 		Prepare:     func(w *whole.World) { l.template = w.PlaceNamed("template", rules.TenantScript) },
 		Start:       l.start,

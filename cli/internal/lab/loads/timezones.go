@@ -62,7 +62,7 @@ func timeZones() []whole.Part {
 	return []whole.Part{{
 		Name: "timezones", Kind: whole.Work, Odds: 12,
 		OnlyBecause: "only an operator installs zone rules",
-		Needs:       []whole.Trait{whole.Kept, whole.NewestLevel, whole.ExactClocks},
+		Needs:       []whole.Trait{whole.Kept, whole.ExactClocks},
 		Causes:      []string{"times_skipped", "timezones_old"}, // the second depends on the host
 		Prepare: func(w *whole.World) {
 			l.machine = w.PlaceNamed("timezones", fmt.Sprintf(clockScript, l.version))

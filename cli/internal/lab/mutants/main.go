@@ -65,7 +65,7 @@ var lists = [][]Mutant{
 	tables,
 	goCommands,
 	operators, leading,
-	settings, tasks,
+	settings, levels, tasks,
 	nodeShares,
 	routesPort,
 	libraries,

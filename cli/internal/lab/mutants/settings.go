@@ -4,19 +4,16 @@ package main
 var settings = []Mutant{
 	{
 		Name: "settings: a new machine takes the newest level of its node",
-		File: "core/raft/places.go", Parts: "upgrade,writes", Rule: "upgrades",
-		Old: "level = min(level, core.LevelDirectory)",
-		New: "level = max(level, core.LevelDirectory)",
-	}, {
-		Name: "settings: only a new machine is raised to the level of the cluster",
-		File: "plugins/internal/reconcile/leader.go", Parts: "whole-upgrade", Rule: "upgrades",
-		Old: "case s.FeatureLevel < r.level:",
-		New: "case s.FeatureLevel < r.level && g.State == directory.Creating:",
+		File: "core/raft/places.go", Package: "core/engine",
+		Test: "TestGroupOfTheDirectoryBeginsLowAndRisesWithAMajority",
+		Old:  "level = min(level, core.LevelDirectory)",
+		New:  "level = max(level, core.LevelDirectory)",
 	}, {
 		Name: "settings: an upgrade does not wait for the machines",
-		File: "cli/cluster/upgrade/upgrade.go", Parts: "whole-upgrade", Rule: "upgrades",
-		Old: "return out, out.awaitMachines(ctx, s, o)\n}",
-		New: "return out, nil\n}",
+		File: "cli/cluster/upgrade/upgrade.go", Package: "cli/cluster/upgrade",
+		Test: "TestUpgradeSaysWhatIsLeft",
+		Old:  "return out, out.awaitMachines(ctx, s, o)\n}",
+		New:  "return out, nil\n}",
 	}, {
 		Name: "settings: a write that is refused for its size stays",
 		File: "scripting/store.go", Parts: "whole-settings", Rule: "size limits",

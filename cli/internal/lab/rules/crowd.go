@@ -28,8 +28,8 @@ func CrowdScript(hasWebhook bool) string {
 type CrowdConfig struct {
 	// Machines run CrowdScript. The modest users use the first, and the greedy user all.
 	Machines []string
-	// HasWebhook and HasRedis say that the first machine can be reached in that way.
-	HasWebhook, HasRedis bool
+	// HasRedis says that the Redis API serves the first machine.
+	HasRedis bool
 
 	Greedy string    // the token of the greedy user
 	Modest [4]string // those of the others
@@ -77,9 +77,7 @@ func NewCrowd(config Config, t Truth, cc CrowdConfig) *Crowd {
 		c.greedy.w = newWorkload(config, t)
 	}
 	c.addModest()
-	if cc.HasWebhook {
-		c.addVisitors(config, t)
-	}
+	c.addVisitors(config, t)
 	return c
 }
 

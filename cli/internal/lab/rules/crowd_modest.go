@@ -41,9 +41,7 @@ func (c *Crowd) addModest() {
 		u := user{w: c.Workload, via: vias[n], machine: c.named(), token: c.Modest[i]}
 		c.modest = append(c.modest, &modest{user: u})
 	}
-	if c.HasWebhook {
-		c.modest = append(c.modest, &modest{user: user{w: c.Workload, via: Webhook, machine: c.named()}})
-	}
+	c.modest = append(c.modest, &modest{user: user{w: c.Workload, via: Webhook, machine: c.named()}})
 }
 
 func (c *Crowd) eachModest(f func(*modest)) {

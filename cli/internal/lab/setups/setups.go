@@ -25,7 +25,7 @@ func Parts() []whole.Part {
 		scheduledBackups(), zones(), partialService(), smallMemory(),
 		transport("grpc-peers", whole.GRPC), transport("http-peers", whole.HTTP),
 		{Name: whole.OneReplica, Odds: 20},
-		{Name: whole.SizeLimit, Odds: 35, Needs: []whole.Trait{whole.NewestLevel}},
+		{Name: whole.SizeLimit, Odds: 35},
 		discovery(), sharedTLS(),
 	}
 }

@@ -86,5 +86,5 @@ func (w *World) mustServe(n rules.Node, machine string) bool {
 	s := w.Host(n.ID).Status()
 	g, _ := s.Group(core.DefaultGroup)
 	return s.Disk != nil && s.Disk.State == core.DiskFull && g.Role == "follower" &&
-		g.FeatureLevel >= core.LevelRelayedDefault && g.Leader == w.LeaderOf(machine)
+		g.Leader == w.LeaderOf(machine)
 }

@@ -84,7 +84,6 @@ type Trait string
 // The traits that parts of several packages use.
 const (
 	ExactClocks  Trait = "all clocks are exact"
-	NewestLevel  Trait = "the cluster begins at the newest feature level"
 	Kept         Trait = "the cluster is never restored from a backup"
 	OpenAccess   Trait = "access control is off"
 	WAL          Trait = "the store is wal"
@@ -109,12 +108,10 @@ func (p Part) through(e rules.Entrance) Part {
 	switch e {
 	case rules.Redis:
 		p.Claims = append([]string{RedisAPI}, p.Claims...)
-	case rules.Route:
-		needs = []Trait{NewestLevel}
 	case rules.Webhook, rules.Timer:
-		needs = []Trait{NewestLevel, ExactClocks}
+		needs = []Trait{ExactClocks}
 	case rules.Answer:
-		needs = []Trait{NewestLevel, Kept} // a restore pauses the calls
+		needs = []Trait{Kept} // a restore pauses the calls
 	}
 	p.Needs, p.Entrances = append(needs, p.Needs...), []rules.Entrance{e}
 	return p

@@ -87,8 +87,8 @@ func TestUnrestoredMachinesOutliveTheFounder(t *testing.T) {
 			if got := h.Directory().Awaited("b"); got.History != old.History {
 				t.Errorf("got %+v, want the history of %+v", got, old)
 			}
-			if got := h.Host(2).Group().FeatureLevel; got != level {
-				t.Errorf("got the feature level %d, want %d", got, level)
+			if got := h.Host(2).Group().FeatureLevel; got != max(level, core.ServedLevel) {
+				t.Errorf("got the feature level %d, from a backup of level %d", got, level)
 			}
 			o.says("23", "cluster why", "the restored cluster lacks machine b")
 			o.says("23", "machine restore b DIR/b.snap --replicas 1", "OK")
