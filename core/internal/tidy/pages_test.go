@@ -33,9 +33,8 @@ var (
 const maxTextBytes = 1 << 20
 
 // frozenPaths begin the paths of files that must not change, and so keep the name that a page had:
-// built-in scripts, whose bytes are in logs and digests, and copies of what was released.
+// copies of what was released.
 var frozenPaths = []string{
-	"scripting/machines/first/redis/redis.lua",
 	"cli/internal/lab/e2e/testdata/released/",
 }
 

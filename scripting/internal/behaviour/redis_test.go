@@ -1,8 +1,6 @@
 package behaviour
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"runtime"
 	"strings"
 	"testing"
@@ -22,17 +20,10 @@ func (l *living) say(line, want string) {
 	}
 }
 
-func TestFirstRedisNeverChanges(t *testing.T) {
-	const want = "2aba426ca9caf3a4c48428b577bd48e1e1abf847c74dd065dc0022d00785edf2"
-	if got := fmt.Sprintf("%x", sha256.Sum256(Redis().Text)); got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
 func TestNewestRedisTakesOverTheDataOfTheFirst(t *testing.T) {
 	const mark = "\xff\xff\xff\xff\xff\xff\xff\xff"
 	l := newLiving(t, NewestRedis())
-	data, err := EncodeInstallIn(l.LocalIn(6), 6)
+	data, err := EncodeInstallIn(retired(t, "redis1"), 6)
 	l.do(must(t, data, err))
 	longest, member := mark+strings.Repeat("k", 4088), strings.Repeat("m", 4096)
 	for _, line := range []string{
@@ -111,7 +102,7 @@ func TestSmallRedisCollectionsAreSmall(t *testing.T) {
 	}
 }
 
-// BenchmarkRedis applies commands with 100,000 different arguments, in both versions.
+// BenchmarkRedis applies commands with 100,000 different arguments.
 func BenchmarkRedis(b *testing.B) {
 	for _, format := range []string{
 		"set key:%012d xxx", "set key:%012d xxx ex 9000", "incr key:%012d", "hset hash field:%012d xxx",
@@ -122,15 +113,12 @@ func BenchmarkRedis(b *testing.B) {
 		for i := range calls {
 			calls[i] = redisCall(b, format, i*7919%len(calls))
 		}
-		for version, src := range []Source{Redis(), NewestRedis()} {
-			b.Run(fmt.Sprintf("%s/v%d", strings.ReplaceAll(format, "%012d", "N"), version+1),
-				func(b *testing.B) { benchmarkRedis(b, src, calls) })
-		}
+		b.Run(strings.ReplaceAll(format, "%012d", "N"), func(b *testing.B) { benchmarkRedis(b, calls) })
 	}
 }
 
-func benchmarkRedis(b *testing.B, src Source, calls [][]byte) {
-	m, err := New(src, Config{Language: NewestLanguage})
+func benchmarkRedis(b *testing.B, calls [][]byte) {
+	m, err := New(NewestRedis(), Config{Language: NewestLanguage})
 	if err != nil {
 		b.Fatal(err)
 	}

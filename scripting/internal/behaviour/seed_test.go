@@ -192,7 +192,7 @@ func TestCheckWarnsOfPublicRandomNumbers(t *testing.T) {
 	if fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
 	}
-	for _, f := range append(Check(NewestRedis()), Check(Redis())...) {
+	for _, f := range Check(NewestRedis()) {
 		if strings.Contains(f.Message, "is public") {
 			t.Errorf("of a built-in machine: %v", f)
 		}

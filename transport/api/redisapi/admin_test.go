@@ -89,7 +89,7 @@ func TestShardedChannelsAreApartFromOthers(t *testing.T) {
 	for _, language := range []uint32{6, scripting.NewestLanguage} { // without and with shared counts
 		source := scripting.NewestRedis()
 		if language == 6 {
-			source = scripting.Redis()
+			source = firstRedis(t)
 		}
 		with(t, source, language, func(n *node) {
 			c, sharded, plain := n.dial(), n.dial(), n.dial()

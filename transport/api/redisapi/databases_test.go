@@ -24,7 +24,7 @@ func TestEachConnectionSelectsADatabase(t *testing.T) {
 
 func TestFirstVersionHasOneDatabase(t *testing.T) {
 	for _, language := range []uint32{6, 7} {
-		with(t, scripting.Redis(), language, func(n *node) {
+		with(t, firstRedis(t), language, func(n *node) {
 			c := n.dial()
 			c.say("select 0; select 1", "+OK -ERR DB index is out of range")
 			c.say("config get databases", "*2 $9 databases $1 1")
@@ -43,7 +43,7 @@ func TestRollbackTakesTheDatabasesAway(t *testing.T) {
 		"config get notify*":       "*2 $22 notify-keyspace-events $0",
 		"select 0; set k 1; del k": "+OK +OK :1",
 	} {
-		with(t, scripting.Redis(), scripting.NewestLanguage, func(n *node) {
+		with(t, firstRedis(t), scripting.NewestLanguage, func(n *node) {
 			n.push(scripting.NewestRedis())
 			c := n.dial()
 			c.say("select 1; get k", "+OK $-1")

@@ -242,7 +242,7 @@ func TestSubscriberHearsOfThousandsOfKeysOfOneCommand(t *testing.T) {
 }
 
 func TestServerCountsItsOwnSubscribersInVersion6(t *testing.T) {
-	with(t, scripting.Redis(), 6, func(n *node) {
+	with(t, firstRedis(t), 6, func(n *node) {
 		n.dial().say("subscribe a; psubscribe ?", "*3 …")
 		n.dial().say("publish a x; pubsub numsub a b; pubsub channels; pubsub numpat",
 			":2 *4 $1 a :1 $1 b :0 *1 $1 a :1")

@@ -100,9 +100,16 @@ func (n *node) fireTimers(m *scripting.Machine) {
 	}
 }
 
-// secondRedis returns version 2 of the machine redis, as release 0.3 has it.
-func secondRedis(t *testing.T) scripting.Source {
-	packed, err := os.ReadFile("testdata/redis2.lua.gz")
+// firstRedis returns version 1 of the machine redis, as release 0.2 has it.
+func firstRedis(t *testing.T) scripting.Source {
+	return packedRedis(t, "../../../scripting/testdata/redis1.lua.gz")
+}
+
+// secondRedis returns version 2, as release 0.3 has it.
+func secondRedis(t *testing.T) scripting.Source { return packedRedis(t, "testdata/redis2.lua.gz") }
+
+func packedRedis(t *testing.T, path string) scripting.Source {
+	packed, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
