@@ -198,12 +198,9 @@ release: ## build archives, .deb, .rpm, wheel, npm tarball and checksums: TARGET
 api: ## compare the Go API that the last release has promised with this code: VERBOSE=1
 	.ci/api $(lastword $(RELEASED))
 
-# The program of 0.1 is in the tests of e2e, and .ci/released-clients is for 0.5 and 0.6.
-released: build ## open the data, repeat the requests and run the program of each released version: RELEASED=commits
-	$(if $(filter 68d9779,$(RELEASED)),$(RELEASED_DATA)/check.sh .)
-	for commit in $(filter-out 68d9779,$(RELEASED)); do \
-		for check in $(RELEASED_DATA)/$$commit/check*.sh; do $$check . || exit; done; done
-	$(if $(filter 9f3c3eb 77866e8,$(RELEASED)),.ci/released-clients)
+released: build ## open the data of each released version, and repeat its requests: RELEASED=commits
+	$(RELEASED_DATA)/check-all.sh . $(RELEASED)
+	$(GOTEST) -tags released ./cli/internal/lab/e2e/readers
 
 compatible: ## run the guides, scripts and package tests of the last release on this code: RELEASE=commit RUN=regexp RECORD=1
 	.ci/compatible $(RELEASE)

@@ -189,18 +189,6 @@ func TestUsersOutliveRestartAndRestore(t *testing.T) {
 	}
 }
 
-// TestUsersNeedUpgradedCluster starts nodes on data of the released version.
-func TestUsersNeedUpgradedCluster(t *testing.T) {
-	c := released(t, filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal"), "wal")
-	c.Leader(t)
-	c.says(t, "user add root --no-password", exit.Failed, "tidelock cluster upgrade")
-	c.upgrade(t)
-	Eventually(t, "the user to be added", func() bool { // the leader may change
-		return strings.Contains(c.Client(t, "user", "add", "root", "--no-password").Out, "exists")
-	})
-	c.Settled(t, 3)
-}
-
 func TestUsersCommandsNameMistakes(t *testing.T) {
 	c := programs.Cluster(t, 1)
 	for line, text := range map[string]string{

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -49,34 +48,6 @@ func TestCommandWithKeyIsAppliedOnceWithoutItsLeader(t *testing.T) {
 		}
 		for range 10 { // so that snapshots are taken in between
 			c.Node(leader).http(t, "POST", "/set", `{"key":"other","value":1}`)
-		}
-	}
-	c.Settled(t, 3)
-}
-
-// TestKeysNeedUpgradedCluster starts nodes on data of the released version. No key may get into the
-// log before cluster upgrade has run, because nodes of that version can be in the cluster.
-func TestKeysNeedUpgradedCluster(t *testing.T) {
-	c := released(t, filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal"), "wal")
-	put := func(n *Node) (int, string) {
-		status, text, err := n.ask(t.Context(), "POST", "/v1/commands/put", `["k","v"]`,
-			http.Header{"Idempotency-Key": {"1"}, "Raft-Timeout": {"20s"}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return status, text
-	}
-	c.Leader(t)
-	for _, n := range c.Nodes() {
-		if status, text := put(n); status != http.StatusNotImplemented ||
-			!strings.Contains(text, "tidelock cluster upgrade") {
-			t.Errorf("node %d before the upgrade: got %d %s", n.ID, status, text)
-		}
-	}
-	c.upgrade(t)
-	for _, n := range c.Nodes() {
-		if status, text := put(n); status != http.StatusOK {
-			t.Errorf("node %d after the upgrade: got %d %s", n.ID, status, text)
 		}
 	}
 	c.Settled(t, 3)

@@ -1,28 +1,35 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/tidelock"
 )
 
-// TestReleasedDataChangesLanguage starts nodes on data of the released version, which runs scripts
-// in language 5, and changes between that and the newest language under load.
+// TestReleasedDataChangesLanguage starts nodes on data of 0.1, which runs scripts in language 5,
+// and changes between that and the newest language under load.
 func TestReleasedDataChangesLanguage(t *testing.T) {
 	dir := filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal")
 	c := released(t, dir, "wal")
-	c.Client(t, "script", "push", corpus3(t, dir)).Want(t, exit.OK, "OK version=3")
-	c.Client(t, "script", "upgrade").Want(t, exit.Refused, " cluster upgrade must run first")
-	c.upgrade(t)
-
-	y := newTally(t, c)
-	y.patient(t)
-	stop := y.load(t, 64)
-	t.Cleanup(stop)
+	before, err := strconv.Atoi(strings.TrimSpace(c.Client(t, "query", "len").Out))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var written atomic.Int64
+	stop := putNewKeys(t, c, &written)
+	more := func() {
+		goal := written.Load() + 200
+		Eventually(t, "more writes", func() bool { return written.Load() >= goal })
+	}
 	for _, one := range []struct {
 		command  string
 		language uint32
@@ -30,64 +37,61 @@ func TestReleasedDataChangesLanguage(t *testing.T) {
 		{"upgrade", scripting.NewestLanguage}, {"rollback", scripting.OldestLanguage},
 		{"upgrade", scripting.NewestLanguage},
 	} {
-		y.more(t, 200)
-		c.Client(t, "script", one.command).Want(t, exit.OK, "OK version=3 ")
-		y.more(t, 200)
+		more()
+		c.Client(t, "script", one.command).Want(t, exit.OK, "OK version=2 ")
+		more()
 		c.runsIn(t, one.language)
-		t.Logf("script %s: language %d, %d writes, none for %v at most", one.command, one.language,
-			y.acknowledged(), y.longest())
 	}
 	stop()
-	if len(y.unknown) > 0 {
-		t.Errorf("%d writes have failed", len(y.unknown))
-	}
-	c.agree(t, y)
-	reads(t, c, append(held, [2]string{"get after", "backup"}))
+	c.Settled(t, 3)
+	reads(t, c, append(held, [2]string{"get after", "backup"},
+		[2]string{"query len", fmt.Sprint(before + int(written.Load()))}))
 	c.sameReplay(t)
 }
 
-// TestReleasedBackupChangesLanguage restores a backup of the released version to a new cluster.
+// putNewKeys writes new keys and counts them, until stop is called. No write may fail.
+func putNewKeys(t *testing.T, c *Cluster, written *atomic.Int64) (stop func()) {
+	t.Helper()
+	config := tidelock.Config{Timeout: Patience / 2}
+	for _, n := range c.Nodes() {
+		config.Endpoints = append(config.Endpoints, n.API)
+	}
+	conn, err := tidelock.DialConfig(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var workers sync.WaitGroup
+	for worker := range 64 {
+		workers.Go(func() { // ended by stop
+			for n := 0; ctx.Err() == nil; n++ {
+				key := fmt.Sprint("new ", worker, " ", n)
+				if _, err := tidelock.Call[string](context.Background(), conn, "put", key, n); err != nil {
+					t.Errorf("put %s: %v", key, err)
+					return
+				}
+				written.Add(1)
+			}
+		})
+	}
+	stop = sync.OnceFunc(func() {
+		cancel()
+		workers.Wait()
+		_ = conn.Close()
+	})
+	t.Cleanup(stop)
+	return stop
+}
+
+// TestReleasedBackupChangesLanguage restores a backup of 0.1 to a new cluster.
 func TestReleasedBackupChangesLanguage(t *testing.T) {
 	dir := filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal")
 	c := programs.Restored(t, 3, filepath.Join(dir, "backup.snap"))
-	c.upgrade(t)
 	c.Client(t, "script", "upgrade").Want(t, exit.OK, "OK version=2 ")
 	c.runsIn(t, scripting.NewestLanguage)
 	c.Client(t, "put", "after", "restore").Want(t, exit.OK, "OK leader=")
 	c.Settled(t, 3)
 	reads(t, c, append(held, [2]string{"get after", "restore"}))
-}
-
-// corpus3 writes the next version of the script in the data sets, which also counts numbers like
-// testdata/tally.lua.
-func corpus3(t *testing.T, dir string) string {
-	t.Helper()
-	tally := text(t, "testdata", "tally.lua")
-	part := func(begin, end string) string {
-		_, after, _ := strings.Cut(tally, begin)
-		found, _, ok := strings.Cut(after, end)
-		if !ok {
-			t.Fatalf("testdata/tally.lua: nothing between %q and %q", begin, end)
-		}
-		return found
-	}
-	next := strings.NewReplacer("version = 2", "version = 3", "  migrate = ", "  -- migrate = ",
-		"return {\n", "local tally = state.map(\"tally\")\nreturn {\n",
-		"commands = {", "commands = {"+part("commands = {", "put ="),
-		"queries = {", "queries = {"+part("queries = {", "  },"),
-	).Replace(text(t, "testdata/released", "v2.lua"))
-	return writeScript(t, dir, "v3.lua", next)
-}
-
-// upgrade waits until the leader has heard all nodes, and runs cluster upgrade.
-func (c *Cluster) upgrade(t *testing.T) {
-	t.Helper()
-	var o Outcome
-	Eventually(t, "cluster upgrade", func() bool {
-		o = c.Client(t, "cluster", "upgrade")
-		return o.Code == exit.OK || !strings.Contains(o.Out, "node ")
-	})
-	o.Want(t, exit.OK, "OK leader=")
 }
 
 // runsIn checks in a backup which version of the language the script runs in.

@@ -137,8 +137,6 @@ func TestReleasedRedisIsPushed(t *testing.T) {
 	t.Setenv("RAFT_TOKEN", text(t, dir, "secrets/root"))
 	c := programs.Restored(t, 1, filepath.Join(dir, "backup.snap"))
 	c.Client(t, "script", "show").Want(t, exit.OK, "of redis is available")
-	c.Client(t, "script", "push", "redis").Want(t, exit.Refused, "cluster upgrade must run first")
-	c.Client(t, "cluster", "upgrade").Want(t, exit.OK, "")
 	c.Client(t, "script", "push", "redis").Want(t, exit.OK, "OK version=5")
 	c.Client(t, "get", "p16").Want(t, exit.OK, "700")
 }

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -68,6 +70,27 @@ func TestReleasedDataIsRead(t *testing.T) {
 	}
 }
 
+// TestReleasedDataGetsKeysAndUsers uses features that 0.1 lacks on its data, without cluster
+// upgrade.
+func TestReleasedDataGetsKeysAndUsers(t *testing.T) {
+	c := released(t, filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal"), "wal")
+	for i, n := range c.Nodes() {
+		status, text, err := n.ask(t.Context(), "POST", "/v1/commands/put", `["k","first"]`,
+			http.Header{"Idempotency-Key": {"1"}, "Raft-Timeout": {"20s"}})
+		if err != nil || status != http.StatusOK {
+			t.Fatalf("node %d: got %d %s, %v", n.ID, status, text, err)
+		}
+		if i == 0 {
+			c.says(t, "put k second", exit.OK, "OK")
+		}
+	}
+	reads(t, c, [][2]string{{"get k", "second"}})
+	Eventually(t, "the user to be added", func() bool { // the leader may change
+		return strings.Contains(c.Client(t, "user", "add", "root", "--no-password").Out, "exists")
+	})
+	c.Settled(t, 3)
+}
+
 // reads checks the results of queries.
 func reads(t *testing.T, c *Cluster, answers [][2]string) {
 	t.Helper()
@@ -121,8 +144,7 @@ func checkMembers(t *testing.T, c *Cluster) {
 // addresses are names of Unix sockets.
 func released(t *testing.T, dir, store string) *Cluster {
 	t.Helper()
-	onSockets(t)
-	c := &Cluster{Dir: dir, programs: releasedProgram(t), bootstrapped: true}
+	c := &Cluster{Dir: dir, programs: onSockets(t), bootstrapped: true}
 	ports := FreePorts(t, 3)
 	for i, id := range []core.NodeID{1, 2, 4} {
 		n := &Node{cluster: c, Place: testcluster.Place{
@@ -141,6 +163,31 @@ func released(t *testing.T, dir, store string) *Cluster {
 	}
 	c.Leader(t)
 	return c
+}
+
+// onSockets returns the programs of testdata/released/unixsock, which only its first call builds.
+// It gives their sockets a new directory with a short path, because their names are limited.
+func onSockets(t *testing.T) *Programs {
+	t.Helper()
+	dir := filepath.Join(programs.dir, "unixsock")
+	if _, err := os.Stat(dir); err != nil {
+		build := exec.CommandContext(t.Context(), "go", "build", "-o", filepath.Join(dir, "tidelock"),
+			"./testdata/released/unixsock")
+		if output, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("go build: %v\n%s", err, output)
+		}
+		for _, link := range []string{"raft-node", "raft-client"} {
+			if err := os.Symlink("tidelock", filepath.Join(dir, link)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	sockets, err := os.MkdirTemp(programs.dir, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("TMPDIR", sockets)
+	return &Programs{dir}
 }
 
 // text reads a file of a data set.
