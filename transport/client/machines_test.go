@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,7 +14,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/api/native"
-	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -183,34 +180,6 @@ func TestUnansweredCommandIsNotRepeatedInNextMachine(t *testing.T) {
 		}
 		if n := next.asked.Load(); n != 0 {
 			t.Errorf("the next machine has got %d requests", n)
-		}
-	})
-}
-
-func TestEarlierVersionIsNotAskedForDefaultMachine(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var versions []uint32
-		c, _ := client.New(client.Config{
-			Endpoints: []string{"old"}, Machine: "shop",
-			Dial: func(context.Context, string) (net.Conn, error) {
-				here, there := net.Pipe()
-				go func() { // ends with the handshake
-					defer there.Close()
-					var buf [wire.HelloBytes]byte
-					n, _ := there.Read(buf[:])
-					hello, _ := wire.DecodeHello(buf[:n])
-					versions = append(versions, hello.Version)
-					_, _ = there.Write(wire.Welcome{Version: 1, Refusal: wire.RefusedVersion}.Append(nil))
-				}()
-				return here, nil
-			},
-		})
-		defer c.Close()
-		_, err := c.Do(t.Context(), client.Request{})
-		synctest.Wait()
-		if !errors.Is(err, core.ErrNoMachine) || !strings.Contains(err.Error(), "earlier version") ||
-			!slices.Equal(versions, []uint32{wire.VersionMachine}) {
-			t.Errorf("got %v after the versions %v", err, versions)
 		}
 	})
 }

@@ -27,8 +27,8 @@ type MoveOptions struct {
 
 // Rebalance spreads the replicas and leaders of the machines evenly over the zones and nodes. It
 // waits for moves that are under way, begins its own, and waits until the placement is as planned.
-// It returns the moves once they have begun, also with an error. From core.LevelStalledMoves on, it
-// does not wait for earlier moves that cannot end now, unless it has none of its own.
+// It returns the moves once they have begun, also with an error. It does not wait for earlier
+// moves that cannot end now, unless it has none of its own.
 //
 // Errors: those of Machines, ErrUnfinished, and a *core.Failure with CodeNotAsPlanned.
 func (c *Client) Rebalance(ctx context.Context, o MoveOptions) ([]directory.Move, error) {

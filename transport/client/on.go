@@ -17,7 +17,7 @@ const maxIdleMachines = 4096
 
 // On returns a view: a client of a machine of the same cluster, with the configuration of c. All
 // views of a client share one connection to each node, and an idle view has no goroutine. A node
-// before 0.7 needs a connection for each machine, as does one whose shared connections are full.
+// whose shared connections are full needs a connection for each further machine.
 //
 // On sends nothing, and may be called for each request: the views of one machine share their
 // sessions and Config.MaxPending. Like a new client, a view returns ErrRestored only if the machine

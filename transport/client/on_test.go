@@ -17,7 +17,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/transport/api/native"
-	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -36,7 +35,6 @@ type fleetNode struct {
 	node
 	machines sync.Map    // *view by name
 	links    sync.Map    // its keys are the ends of its clients
-	isOld    atomic.Bool // it refuses wire.VersionChannels
 	isCut    atomic.Bool // what clients send to it is lost
 }
 
@@ -62,10 +60,6 @@ type fleetLink struct {
 func (l fleetLink) Write(p []byte) (int, error) {
 	if l.to.isCut.Load() {
 		return len(p), nil
-	}
-	if h, err := wire.DecodeHello(p); err == nil && h.Version > 3 && l.to.isOld.Load() {
-		h.Version = 99
-		return l.Conn.Write(h.Append(nil))
 	}
 	return l.Conn.Write(p)
 }
@@ -333,20 +327,6 @@ func TestViewOfDefaultMachineFollowsRestore(t *testing.T) {
 		synctest.Wait()
 		wantAnswer(t, c, "", client.ErrRestored)
 		wantAnswer(t, c, "default", nil)
-	})
-}
-
-func TestViewsUseOwnConnectionsToEarlierVersion(t *testing.T) {
-	withFleet(t, 10, func(t *testing.T, f *fleet) {
-		f.nodes[0].isOld.Store(true)
-		f.callEach(10)
-		if dials := f.dials.Load(); dials != 3+10 {
-			t.Errorf("got %d dials, want one for each node and one for each machine", dials)
-		}
-		f.nodes[1].kill()
-		f.nodes[2].kill()
-		f.callEach(10)
-		wantAnswer(t, f.on("shop"), "", core.ErrNoMachine)
 	})
 }
 

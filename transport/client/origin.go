@@ -12,7 +12,7 @@ import (
 // Origin is the cluster and the history of an endpoint.
 type Origin struct {
 	Cluster core.ClusterID
-	Name    string       // the cluster's name; empty: unknown, as with earlier versions
+	Name    string       // the cluster's name; empty: unknown
 	History core.History // zero: the node has no history yet
 
 	// With Config.Machine, History is the history of the machine, and Host is the history of the

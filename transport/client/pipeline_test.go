@@ -230,8 +230,11 @@ func scripted(t *testing.T, welcome []byte, then func(net.Conn)) string {
 }
 
 var welcome = wire.Welcome{
-	Version: wire.Version, Cluster: 7, Node: 1, MaxRequestBytes: 100, Window: 8,
+	Version: wire.VersionOrigin, Cluster: 7, Node: 1, MaxRequestBytes: 100, Window: 8,
 }
+
+// greeting returns a welcome and the origin that follows it.
+func greeting(w wire.Welcome) []byte { return wire.Origin{Slots: true}.Append(w.Append(nil)) }
 
 // TestServerThatBreaksTheProtocolIsLeft checks the errors for invalid welcomes and replies.
 func TestServerThatBreaksTheProtocolIsLeft(t *testing.T) {
@@ -248,7 +251,7 @@ func TestServerThatBreaksTheProtocolIsLeft(t *testing.T) {
 	otherVersion, noWindow := welcome, welcome
 	otherVersion.Version, noWindow.Window = 9, 0
 	reproach := wire.Reply{Outcome: wire.OutcomeInvalid, Message: "malformed"}
-	hi := welcome.Append(nil)
+	hi := greeting(welcome)
 	stranger, ok := wire.Reply{ID: 999}, wire.Reply{ID: 1}
 	for name, c := range map[string]struct {
 		welcome []byte
@@ -256,8 +259,8 @@ func TestServerThatBreaksTheProtocolIsLeft(t *testing.T) {
 		want    error
 	}{
 		"no welcome":             {make([]byte, wire.WelcomeBytes), nil, client.ErrUnavailable},
-		"another version":        {otherVersion.Append(nil), nil, client.ErrUnavailable},
-		"a window of zero":       {noWindow.Append(nil), nil, client.ErrUnavailable},
+		"another version":        {greeting(otherVersion), nil, client.ErrUnavailable},
+		"a window of zero":       {greeting(noWindow), nil, client.ErrUnavailable},
 		"no msgpack":             {hi, []byte{0, 0, 0, 1, 0xc1}, core.ErrUnknownOutcome},
 		"a reply of 4 GiB":       {hi, []byte{255, 255, 255, 255}, core.ErrUnknownOutcome},
 		"a reproach":             {hi, reproach.AppendFrame(nil), core.ErrUnknownOutcome},
@@ -281,7 +284,7 @@ func TestServerThatBreaksTheProtocolIsLeft(t *testing.T) {
 // OutcomeClosed. The client must retry the command.
 func TestClosedNoticeMeansNotCarriedOut(t *testing.T) {
 	var asked atomic.Int64
-	address := scripted(t, welcome.Append(nil), func(link net.Conn) {
+	address := scripted(t, greeting(welcome), func(link net.Conn) {
 		if _, err := wire.NewReader(link, 1000).Next(); err != nil {
 			return
 		}

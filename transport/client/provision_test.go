@@ -23,9 +23,6 @@ func TestProvisioningIsRepeatedUnchanged(t *testing.T) {
 	}
 	lost, changed, unchanged := &core.Reply{Err: core.ErrUnknownOutcome},
 		valued([]byte(`{"changed":true}`)), valued([]byte(`{}`))
-	older := &core.Reply{Result: core.Result{
-		Failure: &core.Failure{Code: "invalid", Message: `json: unknown field "like"`},
-	}}
 	for _, test := range []struct {
 		do func(context.Context, *client.Client) (bool, error)
 		replies
@@ -33,7 +30,6 @@ func TestProvisioningIsRepeatedUnchanged(t *testing.T) {
 	}{
 		{provision, replies{lost, changed}, `"key":"`, "true <nil>"},
 		{provision, replies{lost}, `"key":"`, "outcome unknown"},
-		{provision, replies{older}, `"key":"`, "not_upgraded"},
 		{deprovision, replies{lost, unchanged}, `"group":7`, "true <nil>"},
 		{deprovision, replies{unchanged}, `"group":7`, "false <nil>"},
 	} {

@@ -37,10 +37,9 @@ func (c *conn) slotOf(credentials []byte) []byte {
 	return slot
 }
 
-// adopt records which forms of credentials the server takes.
+// adopt records whether the server is too old: it has slots if and only if it is of 0.9 or later.
 func (c *conn) adopt(o wire.Origin) {
-	c.longTokens = o.LongTokens
-	if o.Slots {
+	if c.isTooOld = !o.Slots; o.Slots {
 		c.slots = map[*byte][]byte{}
 	}
 }

@@ -1,65 +1,59 @@
 package client_test
 
 import (
-	"context"
-	"io"
+	"errors"
 	"net"
-	"sync/atomic"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// earlier is a connection to a server that supports only version 1 of the protocol.
-type earlier struct {
-	net.Conn
-	refused *atomic.Int64
-	answer  []byte // instead of the server's
-	greeted atomic.Bool
+func wantTooOld(t *testing.T, err error) {
+	t.Helper()
+	if !errors.Is(err, client.ErrUnavailable) || !errors.Is(err, client.ErrRefused) ||
+		errors.Is(err, core.ErrUnknownOutcome) || !strings.Contains(err.Error(), "0.9 or later") {
+		t.Errorf("got %v, want a refusal that names the release", err)
+	}
 }
 
-func (e *earlier) Write(p []byte) (int, error) {
-	if hello, err := wire.DecodeHello(p); !e.greeted.Load() && err == nil && hello.Version != 1 {
-		e.refused.Add(1)
-		e.answer = wire.Welcome{Version: 1, Cluster: 7, Refusal: wire.RefusedVersion}.Append(nil)
-		return len(p), nil
+func TestRefusedVersionNamesTheOldestRelease(t *testing.T) {
+	refusal := wire.Welcome{Version: 1, Refusal: wire.RefusedVersion}.Append(nil)
+	address := scripted(t, refusal, func(net.Conn) {})
+	for _, machine := range []string{"", "shop"} {
+		c := open(t, client.Config{Endpoints: []string{address}, Machine: machine})
+		_, err := c.Status(t.Context(), address)
+		wantTooOld(t, err)
 	}
-	e.greeted.Store(true)
-	return e.Conn.Write(p)
 }
 
-func (e *earlier) Read(p []byte) (int, error) {
-	if e.greeted.Load() {
-		return e.Conn.Read(p)
-	}
-	n := copy(p, e.answer)
-	e.answer = e.answer[n:]
-	if n == 0 {
-		return 0, io.EOF
-	}
-	return n, nil
-}
-
-// TestEarlierServersAreUnderstood checks that the client uses version 1 after a refusal, and tries
-// the newer version again after a minute.
-func TestEarlierServersAreUnderstood(t *testing.T) {
-	inBubble(t, 1, func(t *testing.T, nodes cluster, n network) {
-		var refused atomic.Int64
-		var link net.Conn
-		dial := func(ctx context.Context, address string) (net.Conn, error) {
-			var err error
-			link, err = n.dial(ctx, address)
-			return &earlier{Conn: link, refused: &refused}, err
-		}
-		c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: dial})
-		for i, want := range []int64{1, 1, 1, 2, 2} {
-			if _, err := c.Do(t.Context(), get("x")); err != nil || refused.Load() != want {
-				t.Errorf("connection %d: %v, refused %d times, want %d", i, err, refused.Load(), want)
+// TestNodeBefore09IsAskedOnlyForItsStatus has a server that accepts the handshake, and has no
+// slots.
+func TestNodeBefore09IsAskedOnlyForItsStatus(t *testing.T) {
+	hi := wire.Origin{LongTokens: true}.Append(welcome.Append(nil))
+	address := scripted(t, hi, func(link net.Conn) {
+		frames := wire.NewReader(link, 1000)
+		for payload, err := frames.Next(); err == nil; payload, err = frames.Next() {
+			var r wire.Request
+			if err := r.Decode(payload); err != nil || r.Op != wire.OpStatus {
+				t.Errorf("got the request %+v, %v", r, err)
 			}
-			_ = link.Close()
-			<-time.After(25 * time.Second)
+			reply := wire.Reply{ID: r.ID, Value: []byte(`{"node":1}`)}
+			_, _ = link.Write(reply.AppendFrame(nil))
 		}
 	})
+	c := open(t, client.Config{Endpoints: []string{address}, Timeout: time.Hour})
+	if s, err := c.Status(t.Context(), address); err != nil || s.Node != 1 {
+		t.Errorf("got the status %+v, %v", s, err)
+	}
+	for _, r := range []client.Request{put("x"), get("x")} {
+		_, err := c.Do(t.Context(), r)
+		wantTooOld(t, err)
+		done := make(chan error, 1)
+		c.Go(t.Context(), r, func(_ client.Reply, err error) { done <- err })
+		wantTooOld(t, <-done)
+	}
 }

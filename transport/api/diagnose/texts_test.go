@@ -94,7 +94,7 @@ func TestFullNodeIsToldByTheErrorOfAClient(t *testing.T) {
 			go func() { // ends when the client has read the refusal, or has closed
 				defer there.Close()
 				_, _ = io.ReadFull(there, make([]byte, wire.HelloBytes))
-				_, _ = there.Write(wire.Welcome{Version: wire.Version, Refusal: wire.RefusedFull}.Append(nil))
+				_, _ = there.Write(wire.Welcome{Refusal: wire.RefusedFull}.Append(nil))
 			}()
 			return here, nil
 		},

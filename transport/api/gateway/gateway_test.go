@@ -233,7 +233,7 @@ func TestClientsConnectWhileNoNodeAnswers(t *testing.T) {
 		defer near.Close()
 		door.conns <- far
 		var answer [wire.WelcomeBytes]byte
-		if _, err = near.Write(wire.Hello{Version: wire.Version}.Append(nil)); err == nil {
+		if _, err = near.Write(wire.Hello{Version: wire.VersionOrigin}.Append(nil)); err == nil {
 			_, err = io.ReadFull(near, answer[:])
 		}
 		if got, _ := wire.DecodeWelcome(answer[:]); err != nil || got.Refusal != 0 || got.Cluster != 7 {

@@ -30,9 +30,6 @@ const (
 	dropPause = 10 * time.Millisecond
 )
 
-// DefaultMaxHeldBytes is the largest default of Config.MaxHeldBytes.
-const DefaultMaxHeldBytes = 256 << 20
-
 var errSlowest = errors.New("slowest client dropped: the clients together exceed the buffer limit")
 
 // budget bounds the buffers of all connections together, with those of other APIs: queued replies,

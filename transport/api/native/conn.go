@@ -85,7 +85,7 @@ type conn struct {
 	status  func() *encodedStatus // shared by the status requests of a batch; nil: none yet
 
 	// Used by the writer only, after the handshake.
-	sendsOrigin bool           // the client speaks version 2, which has Origins
+	sendsOrigin bool           // it serves the default machine, whose history can change
 	sentHistory core.HistoryID // the history in the last Origin sent
 
 	mu         sync.Mutex
@@ -185,19 +185,15 @@ func (c *conn) handshake() error {
 			return errNoCluster
 		}
 	}
-	switch {
-	case hello.Version >= wire.VersionOrigin && hello.Version <= wire.VersionChannels:
+	if hello.Version >= wire.VersionOrigin && hello.Version <= wire.VersionChannels {
 		welcome.Version = hello.Version
-	case hello.Version != wire.Version:
+	} else {
 		welcome.Refusal = wire.RefusedVersion
 	}
-	switch {
-	case hello.Cluster != 0 && hello.Cluster != welcome.Cluster:
+	if hello.Cluster != 0 && hello.Cluster != welcome.Cluster {
 		welcome.Refusal = wire.RefusedCluster
 	}
-	if welcome.Version >= wire.VersionOrigin {
-		c.frames.OnSlow(c.reportReceiving)
-	}
+	c.frames.OnSlow(c.reportReceiving)
 	answer := welcome.Append(nil)
 	var refusal error
 	switch {

@@ -227,6 +227,7 @@ func BenchmarkPipelined64(b *testing.B) {
 	}
 	_, _ = link.Write(hello.Append(nil))
 	_, _ = link.Read(make([]byte, wire.WelcomeBytes))
+	_, _ = wire.ReadOrigin(link)
 	r := wire.NewReader(link, wire.MaxReplyBytes)
 	b.ReportAllocs()
 	for b.Loop() {

@@ -70,7 +70,7 @@ func Serve(c Config, service core.Service) (*Server, error) {
 	s := &Server{
 		config: c, service: service, listener: listener,
 		welcome: wire.Welcome{
-			Version: wire.Version, Cluster: status.Cluster, Node: status.Node,
+			Version: wire.VersionOrigin, Cluster: status.Cluster, Node: status.Node,
 			MaxRequestBytes: uint32(c.MaxRequestBytes), Window: uint32(c.MaxInFlight),
 		},
 		name:   status.ClusterName,

@@ -113,10 +113,15 @@ func handshake(t *testing.T, link net.Conn, hello wire.Hello) (p *peer) {
 	if p.welcome, err = wire.DecodeWelcome(buf); err != nil {
 		t.Fatal(err)
 	}
+	if p.welcome.Refusal == 0 && hello.Version == wire.VersionOrigin {
+		if _, err := wire.ReadOrigin(link); err != nil {
+			t.Fatal(err)
+		}
+	}
 	return p
 }
 
-var hello = wire.Hello{Version: wire.Version}
+var hello = wire.Hello{Version: wire.VersionOrigin}
 
 func (p *peer) write(data []byte) {
 	p.t.Helper()
@@ -175,15 +180,15 @@ func until(t *testing.T, what string, condition func() bool) {
 func TestHandshakeWelcomesAndRefuses(t *testing.T) {
 	server := serve(t, native.Config{MaxInFlight: 7, MaxRequestBytes: 9}, newService(true))
 	base := wire.Welcome{
-		Version: wire.Version, Cluster: 77, Node: 3, MaxRequestBytes: 9, Window: 7,
+		Version: wire.VersionOrigin, Cluster: 77, Node: 3, MaxRequestBytes: 9, Window: 7,
 	}
 	for _, c := range []struct {
 		hello wire.Hello
 		want  wire.Refusal
 	}{
-		{hello, 0}, {wire.Hello{Version: wire.Version, Cluster: 77}, 0},
-		{wire.Hello{Version: 99}, wire.RefusedVersion},
-		{wire.Hello{Version: wire.Version, Cluster: 78}, wire.RefusedCluster},
+		{hello, 0}, {wire.Hello{Version: wire.VersionOrigin, Cluster: 77}, 0},
+		{wire.Hello{Version: 1}, wire.RefusedVersion}, {wire.Hello{Version: 99}, wire.RefusedVersion},
+		{wire.Hello{Version: wire.VersionOrigin, Cluster: 78}, wire.RefusedCluster},
 	} {
 		want := base
 		want.Refusal = c.want

@@ -23,8 +23,8 @@ type shared struct {
 
 // Protocol implements core.Server.
 func (s *shared) Protocol() core.Protocol {
-	full := wire.Welcome{Version: wire.Version, Refusal: wire.RefusedFull}
-	plain := wire.Welcome{Version: wire.Version, Refusal: wire.RefusedPlain}
+	full := wire.Welcome{Version: wire.VersionOrigin, Refusal: wire.RefusedFull}
+	plain := wire.Welcome{Version: wire.VersionOrigin, Refusal: wire.RefusedPlain}
 	return core.Protocol{
 		Name: "Tidelock's own (raft-client)", First: []string{"TL"}, Full: full.Append(nil),
 		Plain: plain.Append(nil),

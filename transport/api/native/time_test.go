@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api/native"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
 // pipes is a listener for in-memory connections, which use the virtual time of the test.
@@ -87,7 +88,9 @@ func TestSilenceBetweenRequestsIsNoStall(t *testing.T) {
 				client.write(frame[:9])
 				<-time.After(999 * time.Millisecond)
 				client.write(frame[9:])
-				client.next()
+				for r := client.next(); r.ID == wire.ReceivingID; {
+					r = client.next()
+				}
 				<-time.After(time.Hour)
 			}
 		})

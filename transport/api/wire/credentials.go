@@ -10,7 +10,7 @@ import (
 // MaxCredentialsBytes bounds Request.Credentials, without a long token.
 const MaxCredentialsBytes = 4 * (1 + core.MaxCredentialLength)
 
-// MaxLongCredentialsBytes bounds Request.Credentials; see Origin.LongTokens.
+// MaxLongCredentialsBytes bounds Request.Credentials, with a long token.
 const MaxLongCredentialsBytes = MaxCredentialsBytes + core.MaxJWTLength
 
 // longToken stands for a token that follows the four fields. It is that of no user.
@@ -46,16 +46,6 @@ func EncodeCredentials(c core.Credentials) ([]byte, error) {
 		dst = append(append(dst, byte(len(field))), field...)
 	}
 	return append(dst, long...), nil
-}
-
-// WithoutLongToken returns the output of EncodeCredentials for a server without Origin.LongTokens,
-// which then refuses a long token like any wrong one.
-func WithoutLongToken(encoded []byte) []byte {
-	end := 0
-	for i := 0; i < 4 && end < len(encoded); i++ {
-		end += 1 + int(encoded[end])
-	}
-	return encoded[:min(end, len(encoded))]
 }
 
 // DecodeCredentials decodes the output of EncodeCredentials. sender is the name in the verified

@@ -56,8 +56,8 @@ func TestLongTokenFollowsTheFields(t *testing.T) {
 	if got, err := DecodeCredentials(encoded, ""); got != sent {
 		t.Errorf("got %d bytes, %v", len(got.Token), err)
 	}
-	if got := string(WithoutLongToken(encoded)); got != "\x04long\x00\x00\x00" {
-		t.Errorf("for an earlier version: got %q", got)
+	if fields := "\x04long\x00\x00\x00"; string(encoded) != fields+sent.Token {
+		t.Errorf("got %.20q, want %q and the token", encoded, fields)
 	}
 	if _, err := DecodeCredentials(append(encoded, 'c'), ""); !errors.Is(err, ErrMalformed) {
 		t.Errorf("got %v", err)

@@ -22,8 +22,7 @@
 //	36  length    4       of the rest, ≤ 4 KiB
 //	40  origin    length  JSON: {"history":"0f…","after":"9a…","from":17,"cluster":"production"}
 //
-// A server that does not speak the client's version refuses it; the client connects again with an
-// earlier one.
+// The versions are 2 to 4. A server refuses any other, and its welcome then has version 2.
 //
 // # Another machine
 //
@@ -36,12 +35,11 @@
 //
 // The history in the Origin is that of the machine, and group 1 means its group. If the Origin has
 // a refusal, the server closes the connection. It also closes it when the machine is dropped or
-// replaced. A client whose version 3 is refused must not connect with an earlier one.
+// replaced.
 //
 // # Many machines
 //
-// In version 4, one connection has a channel for each machine: see VersionChannels. A client whose
-// version 4 is refused opens a connection for each machine instead.
+// In version 4, one connection has a channel for each machine: see VersionChannels.
 //
 // # Frames
 //
@@ -50,7 +48,7 @@
 //	0   length    4        of the payload, ≤ the limit of the direction
 //	4   payload   length   one msgpack array
 //
-// A request is an array of 6, 8 or (in version 2) 9 or 10, a reply an array of 8:
+// A request is an array of 6, 8, 9 or 10, a reply an array of 8:
 //
 //	id       uint   the client's number for it;     id       uint   as asked; zero: about the
 //	                never zero, unique in flight                    connection, see below
@@ -82,7 +80,7 @@
 //
 // If access control refuses a status request, the failure has the public part of the status as its
 // value. With OutcomeBusy, index is the time in ms before which the request would be refused again;
-// zero: unknown, as from servers before 0.4.
+// zero: unknown.
 //
 // The code old_client stands for one kind of conflict; see Reply.Failure.
 //
@@ -92,14 +90,12 @@
 // # Cancelling a query
 //
 // A client that gives up a query sends a request with the same id and op 14, and never uses that id
-// again. The server may then end the query early; it still replies to it. Servers of earlier
-// versions also reply to the cancellation, with OutcomeInvalid.
+// again. The server may then end the query early; it still replies to it.
 //
 // # A slow link
 //
-// From version 2 on, while requests arrive slowly, the server sends a reply with ReceivingID about
-// every SlowTime, so that the client can tell an upload from a dead node. Clients before 0.9 ignore
-// it, like every reply to a request that they do not have in flight.
+// While requests arrive slowly, the server sends a reply with ReceivingID about every SlowTime, so
+// that the client can tell an upload from a dead node.
 //
 // # Another history
 //

@@ -6,10 +6,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// Clients up to 0.5 drop null from objects and send {} as [], so their condition on such a value of
-// the machine kv never holds, and they would repeat a conflict for ever. A server cannot tell them
-// from later clients. So this protocol carries that conflict under another code, which ends their
-// attempts, and Reply.Failure restores it. The other APIs get exact values, and say conflict.
+// The machine kv has a special message for a conflict whose condition lacks only a null or a {}.
+// Nodes of 0.9 send that conflict under another code, and their clients restore it, as does
+// Reply.Failure. The other APIs say conflict.
 const (
 	codeConflict  = "conflict"
 	codeOldClient = "old_client"

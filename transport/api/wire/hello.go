@@ -7,9 +7,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// Version is the first version of the protocol, which every server supports. See VersionOrigin.
-const Version = 1
-
 // Sizes of the two halves of the handshake, in bytes.
 const (
 	HelloBytes   = 16

@@ -77,9 +77,9 @@ type Request struct {
 	AtLeast  core.Index // for queries
 	MaxStale int64      // for queries, in nanoseconds; not negative
 
-	// Credentials, from VersionOrigin on, replace those of the connection; see EncodeCredentials.
+	// Credentials replace those of the connection; see EncodeCredentials.
 	Credentials []byte
-	// Trace, from VersionOrigin on, is the span that the request belongs to; nil: none.
+	// Trace is the span that the request belongs to; nil: none.
 	Trace *core.Trace
 }
 

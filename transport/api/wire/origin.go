@@ -9,9 +9,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// VersionOrigin is the version of the protocol in which the server names its cluster and history:
-// an Origin follows the Welcome, and an OutcomeOrigin reports each change. Requests may have
-// credentials. It is otherwise equal to Version.
+// VersionOrigin is the lowest version of the protocol, in which a connection belongs to the default
+// machine. The server names its cluster and history: an Origin follows the Welcome, and an
+// OutcomeOrigin reports each change.
 const VersionOrigin = 2
 
 // MaxOriginBytes bounds an encoded Origin.
@@ -21,9 +21,10 @@ const MaxOriginBytes = 4 << 10
 type Origin struct {
 	core.History        // zero: not known yet
 	Name         string `json:"cluster,omitempty"` // the cluster's name
-	// LongTokens means that the server decodes tokens longer than core.MaxCredentialLength.
+	// LongTokens means that the server decodes tokens longer than core.MaxCredentialLength. All
+	// servers do, but clients of 0.9 send no such token without it.
 	LongTokens bool `json:"long_tokens,omitempty"`
-	// Slots means that the server knows OpRemember.
+	// Slots means that the server knows OpRemember, as all do from release 0.9 on.
 	Slots bool `json:"slots,omitempty"`
 
 	// In VersionMachine, History is the history of Machine, and Host is the history of the cluster.

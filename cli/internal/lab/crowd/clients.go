@@ -104,16 +104,23 @@ type nativeClient struct {
 }
 
 func (c *nativeClient) greet() error {
-	c.greeting.Do(func() {
-		var answer [wire.WelcomeBytes]byte
-		if c.failure = c.stream.send(wire.Hello{Version: wire.Version}.Append(nil)); c.failure == nil {
-			_, c.failure = io.ReadFull(c.in, answer[:])
-		}
-		if welcome, err := wire.DecodeWelcome(answer[:]); err == nil && welcome.Refusal != 0 {
-			c.failure = fmt.Errorf("refused: %v", welcome.Refusal)
-		}
-	})
+	c.greeting.Do(func() { c.failure = c.handshake() })
 	return c.failure
+}
+
+func (c *nativeClient) handshake() error {
+	if err := c.stream.send(wire.Hello{Version: wire.VersionOrigin}.Append(nil)); err != nil {
+		return err
+	}
+	var answer [wire.WelcomeBytes]byte
+	if _, err := io.ReadFull(c.in, answer[:]); err != nil {
+		return err
+	}
+	if welcome, err := wire.DecodeWelcome(answer[:]); err == nil && welcome.Refusal != 0 {
+		return fmt.Errorf("refused: %v", welcome.Refusal)
+	}
+	_, err := wire.ReadOrigin(c.in)
+	return err
 }
 
 func (c *nativeClient) send(request []byte) error {
