@@ -47,27 +47,6 @@ func TakeReply(h *core.Hold, kind core.RequestKind, n, size int) error {
 	return nil
 }
 
-// CheckBudget returns a core.ErrBusy unless a client may hold n bytes. It counts nothing: see
-// core.Hold.
-func CheckBudget(b *core.Budget, n int) error {
-	if b.Allows(n) {
-		return nil
-	}
-	return b.Refusal()
-}
-
-// CheckReply returns the errors of TakeReply for a budget that is exceeded already. It counts
-// nothing.
-func CheckReply(b *core.Budget, kind core.RequestKind, r core.Reply) error {
-	switch n := len(r.Result.Value); {
-	case kind.IsHarmless():
-		return CheckBudget(b, n)
-	case n > core.SmallBytes && b.IsFarExceeded():
-		return exceeded(ErrReplyTooLarge, b)
-	}
-	return nil
-}
-
 func exceeded(err error, b *core.Budget) error {
 	return fmt.Errorf("%w: the requests and unread replies of all clients would hold more than %d "+
 		"bytes", err, b.Limit())

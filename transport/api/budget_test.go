@@ -9,20 +9,22 @@ import (
 )
 
 func TestReplyOfACommandIsRefusedLastAndNeverAsBusy(t *testing.T) {
-	const limit, large = 1000, core.SmallBytes + 1
+	const limit, large = 1 << 20, core.SmallBytes + 1
 	for _, c := range []struct {
 		used, size     int
 		query, command error
 	}{
-		{limit, large, nil, nil},
-		{limit + 1, large, core.ErrBusy, nil},
+		{limit - large, large, nil, nil},
+		{limit, large, core.ErrBusy, nil},
 		{limit/4*5 + 1, large, core.ErrBusy, api.ErrReplyTooLarge},
-		{2 * limit, core.SmallBytes, nil, nil},
+		{limit + 1, core.SmallBytes, nil, nil},
 	} {
-		b, reply := core.NewBudget(limit), core.Reply{Result: core.Result{Value: make([]byte, c.size)}}
-		b.Add(c.used)
-		query := api.CheckReply(b, core.RequestQuery, reply)
-		command := api.CheckReply(b, core.RequestCommand, reply)
+		take := func(kind core.RequestKind) error {
+			h := core.Hold{Budget: core.NewBudget(limit)}
+			h.Budget.Add(c.used)
+			return api.TakeReply(&h, kind, c.size, c.size)
+		}
+		query, command := take(core.RequestQuery), take(core.RequestCommand)
 		if !errors.Is(query, c.query) || !errors.Is(command, c.command) {
 			t.Errorf("%+v: got %v and %v", c, query, command)
 		}

@@ -16,7 +16,6 @@ const (
 
 	MaxHeaderBytes = 32 << 10
 	MaxBodyBytes   = 16 << 20 // of arguments before they are converted
-	MaxReplyBytes  = 16 << 20 // of a value before it is converted, in earlier versions
 
-	MaxLargeReplyBytes = 34 << 20 // of such a value now: every result of a script fits
+	MaxLargeReplyBytes = 34 << 20 // of a value before it is converted; every result of a script fits
 )

@@ -28,22 +28,21 @@ func TestParsePlace(t *testing.T) {
 	}
 }
 
-// historic is a service with a history and a feature level.
+// historic is a service with a history.
 type historic struct {
 	core.Service
 	history atomic.Pointer[core.History]
-	level   core.FeatureLevel
 }
 
 func (h *historic) Status() core.NodeStatus {
 	s := h.Service.Status()
-	s.History, s.Groups[0].FeatureLevel = h.history.Load(), h.level
+	s.History = h.history.Load()
 	return s
 }
 
 // restore gives the node four entries, of which the first two are of history a, the others of b.
-func (n *node) restore(level core.FeatureLevel) *historic {
-	h := &historic{Service: n, level: level}
+func (n *node) restore() *historic {
+	h := &historic{Service: n}
 	h.history.Store(&core.History{ID: 0xb, After: 0xa, From: 2})
 	n.streams = api.NewStreams(h)
 	for range 4 {
@@ -66,7 +65,7 @@ func TestWatchContinuesOnlyWithinItsHistory(t *testing.T) {
 		{Index: 90}:                         "lost 1 to 4, ",
 	} {
 		withNode(t, func(n *node) {
-			n.restore(core.FeatureLevel3)
+			n.restore()
 			n.watch(api.Topic{Name: "a", From: from})
 			if lost == "" {
 				n.expect("alive " + now)
@@ -87,17 +86,9 @@ func TestWatchWaitsForAnEntryOfTheFuture(t *testing.T) {
 	})
 }
 
-func TestPositionsHaveTheReleasedFormBesideEarlierVersions(t *testing.T) {
-	withNode(t, func(n *node) {
-		n.restore(core.FeatureLevel2)
-		n.watch(api.Topic{})
-		n.expect("alive 5.0")
-	})
-}
-
 func TestWatchEndsWhenTheHistoryChanges(t *testing.T) {
 	withNode(t, func(n *node) {
-		h := n.restore(core.FeatureLevel3)
+		h := n.restore()
 		ctx, cancel := context.WithTimeout(n.t.Context(), time.Minute)
 		defer cancel()
 		err := n.streams.Watch(ctx, api.Topic{}, func(api.Event) error {

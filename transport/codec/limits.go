@@ -16,7 +16,6 @@ type Limits struct {
 // The defaults of Limits.
 const (
 	DefaultFrameBytes = 8 << 20
-	DefaultDataBytes  = 4 << 20 // in versions below feature level 3
 	LargeDataBytes    = 6 << 20
 	DefaultMessages   = 1 << 14 // 2.5 MiB of core.Message once decoded
 	DefaultEntries    = 1 << 17 // 8 MiB of core.Entry once decoded

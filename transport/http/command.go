@@ -10,7 +10,7 @@ import (
 )
 
 // A node that accepts the field "command" of entries says so in a header of its answer to the
-// hello. Nodes of version 0.1 refuse unknown fields.
+// hello. Without the header, a peer leaves the field out.
 const (
 	headerAccepts = "Tidelock-Accepts"
 	commandField  = "command"

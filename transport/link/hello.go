@@ -18,7 +18,7 @@ type Hello struct {
 	From, To    core.NodeID // the dialler, and the node that it expects
 	Incarnation uint64      // random for each start of a node
 
-	Identity core.PeerIdentity // zero: not sent, as by an earlier version
+	Identity core.PeerIdentity // zero: not sent, as by a node without a Verifier
 	Ask      bool              // a probe, which only asks for the identity in the answer
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // SharedName is the DNS name of a certificate that all nodes of a cluster share. It stands for any
-// id. Nodes up to version 0.6 do not know it.
+// id.
 const SharedName = "any-node.tidelock.invalid"
 
 // SharedFailure begins the text of an error that a missing or wrong shared certificate explains.

@@ -22,8 +22,8 @@
 //	       24  node         8        that answers
 //	       32  incarnation  8
 //
-// An earlier version sends zero for the flags and ignores them. If both sides have set flag 1, and
-// the answer accepts, the dialler sends its identity, and the other side replies with a verdict:
+// If both sides have set flag 1, and the answer accepts, the dialler sends its identity, and the
+// other side replies with a verdict:
 //
 //	identity  0  history     8        of the log; zero here as below: unknown
 //	          8  after       8        the history that this one continues

@@ -18,7 +18,7 @@ func Samples(from, to core.NodeID) []core.Message {
 }
 
 // PlacedSample returns a message whose snapshot has a placed membership with a feature level and
-// addresses for clients. It is not part of Samples, which earlier versions can decode, too.
+// addresses for clients. It is not part of Samples.
 func PlacedSample(from, to core.NodeID) core.Message {
 	m := sample(core.MsgSnapshotChunk, from, to)
 	m.Snapshot.Membership = m.Snapshot.Membership.Place(func(o core.Member) core.DiskID {

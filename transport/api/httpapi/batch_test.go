@@ -94,11 +94,8 @@ func (f *faulty) refuse(err error, spares string) {
 	}))
 }
 
-func newFaulty(t *testing.T) *faulty { return newFaultyAt(t, 0) }
-
-func newFaultyAt(t *testing.T, level core.FeatureLevel) *faulty {
+func newFaulty(t *testing.T) *faulty {
 	h := hosttest.New(t)
-	h.Level = level
 	h.Create("jobs", jobs)
 	m, err := h.OnMachine(context.Background(), "jobs")
 	if err != nil {

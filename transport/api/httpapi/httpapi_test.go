@@ -34,12 +34,20 @@ var shop = scripting.Source{Name: "shop.lua", Text: []byte(shopScript)}
 // machine serves a script and returns the URL.
 func machine(t *testing.T, source scripting.Source) string {
 	t.Helper()
+	return serve(t, httpapi.Config{}, apitest.NewNode(withSessions(t, source)))
+}
+
+// withSessions returns the machine of a script as a node wraps it.
+func withSessions(t *testing.T, source scripting.Source) *session.Machine {
+	t.Helper()
 	m, err := scripting.New(source, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = m.Close() })
-	return serve(t, httpapi.Config{}, apitest.NewNode(session.Wrap(m)))
+	sessions := session.Wrap(m)
+	sessions.SetLevel(core.ServedLevel)
+	return sessions
 }
 
 func TestCallsTakeArgumentsInOrderAndByName(t *testing.T) {

@@ -6,13 +6,26 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api/apitest"
+	"github.com/tidelock-raft/tidelock/transport/api/httpapi"
 )
 
-// TestOldKeyIsRefusedBelowTheLevelOfKeyAges has a machine that rejects the age of a key, as those
-// of earlier versions do. So the API checks the age itself.
-func TestOldKeyIsRefusedBelowTheLevelOfKeyAges(t *testing.T) {
-	url, now := machine(t, scripting.Default())+"/v1/commands/incr", time.Now().Unix()
+// timed is a machine whose log has the time of the clock.
+type timed struct{ *session.Machine }
+
+func (m timed) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
+	for i := range entries {
+		entries[i].Time = time.Now().UnixNano()
+	}
+	return m.Machine.Apply(dst, entries)
+}
+
+func TestOldKeyIsRefused(t *testing.T) {
+	node := apitest.NewNode(timed{withSessions(t, scripting.Default())})
+	url, now := serve(t, httpapi.Config{}, node)+"/v1/commands/incr", time.Now().Unix()
 	for _, c := range []struct {
 		key, header string
 		status      int

@@ -13,7 +13,7 @@ import (
 
 // withOrder gives a test a function that returns the first line for the batches of a session.
 func withOrder(t *testing.T, test func(b batcher, f *faulty, after func(int) string)) {
-	f := newFaultyAt(t, core.LevelOrder)
+	f := newFaulty(t)
 	inMemory(t, f, func(t *testing.T, c *http.Client) {
 		b := batcher{t, c, "http://node/v1"}
 		_, name := b.open()
@@ -35,20 +35,18 @@ func (f *faulty) decline(sequence uint64, reply core.Reply) {
 
 const early = "422 session_window declined"
 
-func TestSessionSaysWhetherItIsOrderedOnlyIfAsked(t *testing.T) {
-	for _, level := range []core.FeatureLevel{core.LevelOrder - 1, core.LevelOrder} {
-		inMemory(t, newFaultyAt(t, level), func(t *testing.T, c *http.Client) {
-			for body, want := range map[string]string{
-				"":                 `"window":4096}`,
-				`{"ordered":true}`: fmt.Sprintf(`"window":4096,"ordered":%t}`, level == core.LevelOrder),
-			} {
-				_, got := askWith(t, c, "POST", "http://node/v1/sessions", body)
-				if !strings.HasSuffix(got, want+"\n") {
-					t.Errorf("level %d, %s: got %s, want …%s", level, body, got, want)
-				}
+func TestSessionSaysThatItIsOrderedOnlyIfAsked(t *testing.T) {
+	inMemory(t, newFaulty(t), func(t *testing.T, c *http.Client) {
+		const limits = `"idle_ms":10000,"window":4096,"keep_ms":3500000`
+		for body, want := range map[string]string{
+			"": limits + "}", `{"ordered":true}`: limits + `,"ordered":true}`,
+		} {
+			_, got := askWith(t, c, "POST", "http://node/v1/sessions", body)
+			if !strings.HasSuffix(got, want+"\n") {
+				t.Errorf("%s: got %s, want …%s", body, got, want)
 			}
-		})
-	}
+		}
+	})
 }
 
 func TestOrderedBatchStopsAtADeclinedCommand(t *testing.T) {

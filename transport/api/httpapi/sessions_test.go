@@ -1,7 +1,6 @@
 package httpapi_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -33,15 +32,6 @@ func TestReplacedMachineRulesOutCommandsSinceItsStart(t *testing.T) {
 		<-time.After(64 * time.Millisecond)
 		if got := b.expect("410 session_expired unknown", old, add(1)); got[0].UnappliedMS != 63 {
 			h.t.Errorf("got %#v", got)
-		}
-	})
-}
-
-func TestSessionsAreNotKeptBesideOlderNodes(t *testing.T) {
-	withJobs(t, func(b batcher, _ *faulty) {
-		_, got := askWith(b.t, b.client, "POST", b.root+"/sessions", "")
-		if !strings.Contains(got, `"idle_ms":10000,`) || strings.Contains(got, "keep_ms") {
-			b.t.Errorf("got %s", got)
 		}
 	})
 }

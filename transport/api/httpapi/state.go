@@ -83,7 +83,7 @@ func (x *exchange) rows() error {
 	}
 	isSearch := slices.ContainsFunc(search, x.params.Has)
 	if separator := x.params.Get("separator"); separator != "" || isSearch {
-		call = append(call, separator) // nodes of earlier versions take none
+		call = append(call, separator)
 	}
 	if isSearch {
 		if call, err = x.appendSearch(call); err != nil {
@@ -118,8 +118,8 @@ func (x *exchange) filter(arguments []any) error {
 	call := []any{reserved.Filter, x.params.Get("where"), float64(scan)}
 	err = x.answerCall(append(call, arguments...))
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == "unknown_query" {
-		return &core.Failure{Code: f.Code, Message: "a filter needs a machine that runs a script, on " +
-			"nodes of release 0.7 or later: " + f.Message}
+		return &core.Failure{Code: f.Code, Message: "a filter needs a machine that runs a script: " +
+			f.Message}
 	}
 	return err
 }

@@ -3,7 +3,6 @@ package redisapi
 import (
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 )
 
@@ -18,15 +17,5 @@ func TestRefusedCountIsNotReplacedByThatOfOneServer(t *testing.T) {
 		}
 		n.refusal.Store(access.Forbidden("ann", access.Operation(access.Describe)))
 		c.say("publish a x", "-ERR the command was carried out, but its receivers are not known: …")
-	})
-}
-
-func TestServerCountsItsOwnSubscribersIfNodesOfVersion02Refuse(t *testing.T) {
-	withRedis(t, func(n *node) {
-		n.refusal.Store(&core.Failure{
-			Code: core.CodeForbidden, Message: "user ann may not change the script",
-		})
-		n.dial().say("subscribe a", "*3 …")
-		n.dial().say("publish a x; pubsub numsub a; pubsub channels", ":1 *2 $1 a :1 *1 $1 a")
 	})
 }

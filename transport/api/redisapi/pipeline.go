@@ -19,8 +19,7 @@ const (
 	maxPipelined = 1024
 	// itemBytes is what a call adds to a batch besides its data, at most.
 	itemBytes = 6
-	// maxJoinedBytes is the size up to which the calls of a pipeline share a batch. Clusters of all
-	// feature levels accept it.
+	// maxJoinedBytes is the size up to which the calls of a pipeline share a batch.
 	maxJoinedBytes = 2<<20 - 1<<10 - headerBytes
 	// maxRecordedBytes is the largest reply that a session keeps until its next command.
 	maxRecordedBytes = 2 << 20

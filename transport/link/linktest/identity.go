@@ -120,12 +120,12 @@ func refusals(t *testing.T, open Open) {
 	}
 }
 
-// earlierVersion checks that a node without an identity is accepted by one with a verifier.
-func earlierVersion(t *testing.T, open Open) {
+// missingIdentity checks that a node without an identity is accepted by one with a verifier.
+func missingIdentity(t *testing.T, open Open) {
 	strict := &verifier{PeerIdentity: full(10), verdict: core.ErrOtherHistory}
-	old := start(t, open, link.Config{Node: 1})
-	young := start(t, open, link.Config{Node: 2, Verifier: strict})
-	for _, way := range [][2]*node{{old, young}, {young, old}} {
+	plain := start(t, open, link.Config{Node: 1})
+	verifying := start(t, open, link.Config{Node: 2, Verifier: strict})
+	for _, way := range [][2]*node{{plain, verifying}, {verifying, plain}} {
 		way[0].sendUntil(t, way[1].target(), "it is received", func() bool {
 			got, _ := way[1].count()
 			return got > 0

@@ -110,8 +110,7 @@ function lineOf([field, operator, text]) {
  * @param {import("./table.js").Row[]} rows
  */
 export function offer(about, rows) {
-  adder.hidden = !about.filters || about.single;
-  byId("no-filters").hidden = Boolean(about.filters);
+  adder.hidden = about.single;
   const paths = new Set(about.declared?.map(({ path }) => pathText(path)));
   /** @type {(value: unknown, path: string) => void} */
   const visit = (value, path) => {

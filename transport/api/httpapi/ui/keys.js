@@ -221,8 +221,7 @@ function open(row, { about }, { collection, isEditable, signal }) {
   else {
     const shown = about.single ? { value: row.value } : row;
     const owner = row.owner ?? about.owner;
-    const isNamed = !about.of || owner !== undefined; // a node of 0.6 has no about.owner
-    const origin = isNamed ? originOf(collection, { ...shown, owner }, links.length > 0) : [];
+    const origin = originOf(collection, { ...shown, owner }, links.length > 0);
     showRow(shown, { links, declared: about.declared, origin });
   }
 }

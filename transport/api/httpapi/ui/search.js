@@ -17,7 +17,6 @@ import { EQUALS, FIRST_PAGE, WHOLE_ORDER, here, linkTo, linkToCollection } from 
  * @property {string} [of] the map that owns its rows
  * @property {unknown} [owner] the key of the owner that the search has named
  * @property {boolean} [converting]
- * @property {boolean} [filters] the node takes the parameter where
  * @property {import("./table.js").Declared[]} [declared]
  */
 

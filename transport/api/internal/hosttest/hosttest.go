@@ -22,8 +22,6 @@ type Host struct {
 
 	// Token, if set before the first request, is the only valid credential.
 	Token string
-	// Level, if set, is the feature level for the sessions of the machines that Create adds.
-	Level core.FeatureLevel
 
 	mu       sync.Mutex
 	machines map[string]*machine
@@ -86,9 +84,7 @@ func (h *Host) newMachine(src scripting.Source) *machine {
 	h.created++
 	sessions := session.Wrap(m)
 	sessions.RememberClosed(clock{})
-	if h.Level != 0 {
-		sessions.SetLevel(h.Level)
-	}
+	sessions.SetLevel(core.ServedLevel)
 	return &machine{
 		Node: apitest.NewNode(sessions), host: h, history: core.History{ID: h.created},
 		dropped: make(chan struct{}),
@@ -130,7 +126,7 @@ func (m *machine) Submit(requests []core.Request) {
 // Status implements core.Service.
 func (m *machine) Status() core.NodeStatus {
 	s := m.Node.Status()
-	s.History, s.Groups[0].FeatureLevel = &m.history, core.LevelDirectory
+	s.History, s.Groups[0].FeatureLevel = &m.history, core.ServedLevel
 	return s
 }
 
