@@ -22,8 +22,7 @@ type keptScript struct {
 	version    int64
 	language   uint32
 	index      core.Index // of the entry that has first installed it
-	isRunning  bool
-	twins      []string // of a running script: further machines for which its history stands
+	twins      []string   // of a running script: further machines for which its history stands
 }
 
 // history is the scripts of a machine, the running one first. Its versions descend.
@@ -32,12 +31,12 @@ type history []keptScript
 // historyOf reads the answer to scripting.EncodeScript. It leaves out upgrades of the language.
 func historyOf(machine string, running answer) (h history) {
 	name, _ := running["name"].(string)
-	for i, s := range scriptsOf(running) {
+	for _, s := range scriptsOf(running) {
 		hash, _ := s["hash"].(string)
 		at := slices.IndexFunc(h, func(k keptScript) bool { return k.hash == hash })
 		if at < 0 {
 			at, h = len(h), append(h, keptScript{
-				machine: machine, name: name, hash: hash, version: s.number("version"), isRunning: i == 0,
+				machine: machine, name: name, hash: hash, version: s.number("version"),
 				language: uint32(s.number("language")),
 			})
 		}
@@ -187,13 +186,6 @@ func (a *archive) outlineOf(ctx context.Context, k keptScript) (outline, error) 
 	return a.outlines.get(k.hash, func() (outline, error) {
 		var source string
 		err := a.ask(k.machine, func(s session) (err error) {
-			if k.isRunning { // nodes of all releases answer this
-				running, err := s.running(ctx)
-				source, _ = running["source"].(string)
-				if err != nil || running["hash"] == k.hash {
-					return err
-				}
-			}
 			source, err = s.sourceOf(ctx, answer{"hash": k.hash})
 			return err
 		})

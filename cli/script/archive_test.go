@@ -15,7 +15,7 @@ func TestHistoryKeepsTheIndexOfAnUpgradedScript(t *testing.T) {
 	running["history"] = []any{script("b", 2, 11, 20), script("a", 1, 11, 10)}
 
 	want := history{
-		{machine: "t-1", name: "shop", hash: "b", version: 2, language: 12, index: 20, isRunning: true},
+		{machine: "t-1", name: "shop", hash: "b", version: 2, language: 12, index: 20},
 		{machine: "t-1", name: "shop", hash: "a", version: 1, language: 11, index: 10},
 	}
 	if got := historyOf("t-1", running); !reflect.DeepEqual(got, want) {

@@ -5,12 +5,10 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -45,50 +43,6 @@ func newerVersion(running answer) (version int, ok bool) {
 	return 0, false
 }
 
-// usesNewerNames returns an error if a script would load in a version of the language, but then
-// fail for a function that only the newest has.
-func usesNewerNames(src scripting.Source, language uint32) error {
-	undefined := func(language uint32) []scripting.Finding {
-		return slices.DeleteFunc(scripting.CheckIn(src, language), func(f scripting.Finding) bool {
-			return f.Name() != "undefined-name"
-		})
-	}
-	if language == scripting.NewestLanguage {
-		return nil
-	}
-	always := undefined(scripting.NewestLanguage)
-	for _, f := range undefined(language) {
-		isSame := func(g scripting.Finding) bool { return g.File == f.File && g.Line == f.Line }
-		if !slices.ContainsFunc(always, isSame) {
-			return f.ScriptError
-		}
-	}
-	return nil
-}
-
-// load returns the outline of a script, or why it cannot run in a version of the language.
-func (s session) load(ctx context.Context, src scripting.Source, language uint32) (outline, error) {
-	declared, err := outlineOf(src, language)
-	if err == nil {
-		err = usesNewerNames(src, language)
-	}
-	if err != nil {
-		return outline{}, s.notLoaded(ctx, src, language, err)
-	}
-	return declared, nil
-}
-
-// notLoaded returns the error for a script that cannot run in the language of the cluster.
-func (s session) notLoaded(
-	ctx context.Context, src scripting.Source, language uint32, why error,
-) error {
-	if _, ok := versionOf(src); ok {
-		why = fmt.Errorf("%s needs version %d of the language, and the cluster has %d: %s (%v)", src.Name,
-			scripting.NewestLanguage, language, s.upgradeFirst(ctx).Message, why)
-	}
-	return exit.Mark(why, exit.ErrRefused)
-}
-
 // checkSuccession returns an error if the running script has the name of the built-in machine that
 // replaces it, and is no earlier version of it. It would lose its functions.
 func (c *change) checkSuccession(ctx context.Context, running answer) error {
@@ -118,8 +72,7 @@ func (s session) withRemedy(ctx context.Context, src scripting.Source, why error
 	if ok && f.Code == scripting.Refused && strings.Contains(f.Message, "the one that runs is") {
 		return &core.Failure{Code: f.Code, Message: f.Message + ". To run the new script beside the " +
 			"running one, use raft-client machine create. A script of another name can replace the " +
-			"running one only if the machine has never stored a row, and raft-client cluster upgrade " +
-			"has run"}
+			"running one only if the machine has never stored a row"}
 	}
 	if !ok || f.Code != scripting.Version {
 		return why

@@ -74,10 +74,10 @@ func (p *pushing) gateByName(ctx context.Context, c *change) error {
 	}
 	report := answer{}
 	mayMigrate := p.name == "" || slices.Contains(p.functions, "migrate")
-	if mayMigrate || bytes.Contains(p.src.Text, []byte("invariant")) {
+	needsPlan := mayMigrate || bytes.Contains(p.src.Text, []byte("invariant"))
+	if needsPlan && c.language >= stepsLanguage { // tidelock dev --language may ask for a lower one
 		planned, err := c.tryPush(ctx, c.src, c.language)
-		_, isAnswer := errors.AsType[*core.Failure](err)
-		switch isRefused := isAnswer && c.language >= stepsLanguage; { // a rehearsal is no entry
+		switch _, isRefused := errors.AsType[*core.Failure](err); {
 		case err == nil:
 			report = planned
 		case isRefused || ctx.Err() != nil:

@@ -1,7 +1,6 @@
 package script
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -40,13 +39,8 @@ type health struct {
 	label     string     // core.GroupStatus.Machine
 	ageMS     int64
 	calls     map[function]core.FunctionCalls
-	uncounted []core.NodeID // the replicas that count no calls, being of a release before 0.8
 	crashing  []function
 	stopped   []string // the maps whose conversion has stopped
-
-	// The failed timers, on the replicas that count no rejections. They include those of fail.
-	heldTimers int
-	lostTimers uint64
 }
 
 // healthsOf returns the health of each machine of which a replica has answered. It leaves out the
@@ -67,31 +61,25 @@ func healthsOf(census *directory.Census) map[core.GroupID]*health {
 				h = &health{installed: installed, label: r.Machine, calls: map[function]core.FunctionCalls{}}
 				all[r.Group] = h
 			}
-			h.add(node.Node, &r)
+			h.add(&r)
 		}
 	}
 	return all
 }
 
 // add adds the report of a replica.
-func (h *health) add(node core.NodeID, r *directory.Replica) {
+func (h *health) add(r *directory.Replica) {
 	for _, f := range r.Crashing {
 		h.crashing = append(h.crashing, function{kind: f.Kind, name: f.Name})
 	}
 	h.stopped, h.ageMS = append(h.stopped, r.StoppedConversions...), max(h.ageMS, r.ScriptAgeMS)
-	if r.Calls == nil || !r.Calls.HasRejections {
-		h.heldTimers, h.lostTimers = max(h.heldTimers, r.Timers.Held), max(h.lostTimers, r.Timers.Lost)
-	}
-	if r.Calls == nil {
-		h.uncounted = append(h.uncounted, node)
+	if r.Calls == nil { // the replica is not open
 		return
 	}
 	for _, c := range r.Calls.Functions {
 		h.addCalls(function{c.Kind, c.Name, false}, c)
-		if r.Calls.HasRejections {
-			c.Now.Crashes, c.Earlier.Crashes = c.Now.Rejections, c.Earlier.Rejections
-			h.addCalls(function{c.Kind, c.Name, true}, c)
-		}
+		c.Now.Crashes, c.Earlier.Crashes = c.Now.Rejections, c.Earlier.Rejections
+		h.addCalls(function{c.Kind, c.Name, true}, c)
 	}
 }
 
@@ -135,7 +123,7 @@ func (h *health) traffic(isToMend bool) (periods int, calls uint64) {
 
 // hasProblem reports whether worseThan may find a problem.
 func (h *health) hasProblem() bool {
-	return len(h.crashing)+len(h.stopped)+h.heldTimers > 0 || h.lostTimers > 0
+	return len(h.crashing)+len(h.stopped) > 0
 }
 
 // worseThan returns the first problem that is new, and what to look at. It leaves functions that
@@ -150,14 +138,6 @@ func (h *health) worseThan(before *health, shares shares) (look string, _ error)
 		if !slices.Contains(before.stopped, name) {
 			return "script show", fmt.Errorf("the conversion of %s has stopped", name)
 		}
-	}
-	for f, c := range h.calls {
-		if f.kind == "timer" && c.Now.Crashes > 0 && shares[f].hasCrashedBefore() {
-			return "", nil
-		}
-	}
-	if h.heldTimers > before.heldTimers || h.lostTimers > before.lostTimers {
-		return "timers list", errors.New("timers have failed")
 	}
 	return "", nil
 }

@@ -7,9 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // ledger returns a version of a script whose invariant exceeds the limits of a call on the rows of
@@ -37,13 +35,6 @@ func largeLedger(t *testing.T) tenants {
 		f.must(f.calls("t-1", "fill", fmt.Sprint(lo)))
 	}
 	return f
-}
-
-// withoutCopies makes t-1 answer like a node of release 0.7.
-func withoutCopies(f tenants) {
-	f.at("t-1", reserved.Invariant, func(func() error) error {
-		return &core.Failure{Code: scripting.UnknownQuery}
-	})
 }
 
 // onlyInPlan begins a text that only the plan has to say.
@@ -79,29 +70,23 @@ func TestPushChecksTheInvariantOfALargeMachine(t *testing.T) {
 			"migrate, or the rows if they were wrong before; --skip-checks pushes anyway only if"
 	)
 	for name, c := range map[string]struct {
-		prepare      func(tenants)
 		fields, flag string
 		code         exit.Code
 		says         string
 	}{
-		"no writes":            {nil, "", "", exit.OK, onlyInPlan + doubt},
-		"harmful migrate":      {nil, breaks, "", exit.Refused, fails},
-		"harmless migrate":     {nil, harmless, "", exit.OK, ""},
-		"outdated migrate":     {nil, outdated, "", exit.OK, ""},
-		"harmless convert":     {nil, adds, "", exit.OK, ""},
-		"migrate mends":        {nil, doubles + mends, "", exit.OK, ""},
-		"migrate mends not":    {nil, doubles + harmless, "", exit.Refused, fails},
-		"skipped":              {nil, breaks, "--skip-checks", exit.OK, doubt},
-		"skipped, no writes":   {nil, outdated, "--skip-checks", exit.OK, onlyInPlan + doubt},
-		"no copy":              {withoutCopies, breaks, "", exit.OK, doubt + "the node is of a"},
-		"no copy, and no need": {withoutCopies, outdated, "", exit.OK, onlyInPlan + doubt},
+		"no writes":          {"", "", exit.OK, onlyInPlan + doubt},
+		"harmful migrate":    {breaks, "", exit.Refused, fails},
+		"harmless migrate":   {harmless, "", exit.OK, ""},
+		"outdated migrate":   {outdated, "", exit.OK, ""},
+		"harmless convert":   {adds, "", exit.OK, ""},
+		"migrate mends":      {doubles + mends, "", exit.OK, ""},
+		"migrate mends not":  {doubles + harmless, "", exit.Refused, fails},
+		"skipped":            {breaks, "--skip-checks", exit.OK, doubt},
+		"skipped, no writes": {outdated, "--skip-checks", exit.OK, onlyInPlan + doubt},
 	} {
 		for _, target := range []string{"t-1", "t-*"} {
 			t.Run(name+" on "+target, func(t *testing.T) {
 				f := largeLedger(t)
-				if c.prepare != nil {
-					c.prepare(f)
-				}
 				command := "push " + script(t, ledger(2, c.fields)) + " " + c.flag
 				if target == "t-*" {
 					command += " --observe=0s"
@@ -155,7 +140,6 @@ func TestRollbackChecksTheInvariantOfALargeMachine(t *testing.T) {
 		"without function":  {nil, breaks, "--skip-function", exit.OK, ""},
 		"was broken before": {spoil, "", "", exit.OK, ""},
 		"skipped":           {nil, breaks, "--skip-checks", exit.OK, "invariant is not checked: "},
-		"no copy":           {withoutCopies, breaks, "", exit.OK, "invariant is not checked: "},
 	} {
 		for _, target := range []string{"t-1", "t-*"} {
 			t.Run(name+" on "+target, func(t *testing.T) {

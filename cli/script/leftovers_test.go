@@ -291,8 +291,8 @@ func TestPushWarnsIfConvertGivesDifferentScalarsOneValue(t *testing.T) {
 	}
 }
 
-func TestPushRefusesAMigrationThatAnOlderNodeCannotTry(t *testing.T) {
-	c := cluster(nil, false)
+func TestPushRefusesAMigrationIfTheLogCannotBeSearched(t *testing.T) {
+	c := cluster(nil)
 	others := c.Answer
 	c.Answer = func(call string) (any, error) {
 		if nameOf(call) == "@losses" {

@@ -35,7 +35,7 @@ func (c *change) warnOfLosses(ctx context.Context) error {
 	data, err := scripting.EncodeCall(reserved.Losses, c.src.Name, string(c.src.Text), c.language)
 	losses, err := c.queryPatiently(ctx, data, err)
 	if _, isRefused := errors.AsType[*core.Failure](err); isRefused {
-		return nil // the entry is refused too, or the node is of a release up to 0.3
+		return nil // the entry is refused too
 	}
 	warnings, _ := losses["warnings"].([]any)
 	notes, refusal := c.checkRepetition(ctx, data, losses)
@@ -79,7 +79,7 @@ func (c *change) checkRepetition(ctx context.Context, query []byte, losses answe
 		if migrated.IsNote(note) {
 			reason = fmt.Sprint(note)
 			cause, _, _ := strings.Cut(reason, ";")
-			c.note(cause) // programs of release 0.8 look for it among the warnings
+			c.note(cause) // a program finds it among the warnings
 		}
 	}
 	if err != nil {
@@ -93,7 +93,7 @@ func (c *change) checkRepetition(ctx context.Context, query []byte, losses answe
 func (c *change) acceptMigrated(ctx context.Context) {
 	hash := sha256.Sum256(c.src.Text)
 	data, err := scripting.EncodeCall(reserved.Accept, hash[:])
-	_, _ = c.command(ctx, data, err) // if this fails, as below its feature level, the checks go on
+	_, _ = c.command(ctx, data, err) // if this fails, the checks go on
 }
 
 // warn prints a warning about the data, once.
@@ -103,8 +103,8 @@ func (c *change) warn(warning string) {
 	}
 }
 
-// note is warn, but for a program it leaves the warning to withNotes. Programs of earlier releases
-// expect nothing more on standard error.
+// note is warn, but for a program it leaves the warning to withNotes. A program may expect
+// nothing more on standard error.
 func (c *change) note(warning string) {
 	if c.addRisk(warning) {
 		c.remark(warning)

@@ -30,7 +30,7 @@ func TestPushJudgesTheMisfitsOfAllPages(t *testing.T) {
 		}
 		pages := []map[string]any{page(2, "a", "b"), page(10, "c", "d", "e")}
 		pages[0]["next"] = "orders:00"
-		cluster := cluster(nil, false)
+		cluster := cluster(nil)
 		others := cluster.Answer
 		cluster.Answer = func(call string) (any, error) {
 			switch nameOf(call) {

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/fleet"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -30,7 +31,7 @@ type pushing struct {
 	rollout  *rollout
 	noted    *sync.Map // has the names of the machines whose plans have set change.hasMigratedNote
 	hash     string
-	language uint32                          // of the cluster, so that all machines get the same
+	language uint32                          // see PushOptions.Language
 	checked  string                          // see change
 	nodes    func() ([]diagnose.Node, error) // of the cluster, asked at most once
 	archive  *archive
@@ -46,13 +47,10 @@ func (p *pushing) run(ctx context.Context, o PushOptions, r *rollout) error {
 	p.rollout, p.hash = r, hashOf(p.src)
 	p.nodes = fleet.Once(func() ([]diagnose.Node, error) { return o.AskAll(ctx) })
 	p.archive = newArchive(o.Options, r)
-	return r.run(ctx, o.Options, func(cluster session) (_ operation, err error) {
-		if p.language, err = cluster.language(ctx); err != nil {
-			return nil, err
-		}
-		p.language = min(p.language, cmp.Or(o.Language, p.language))
-		if p.outline, err = cluster.load(ctx, p.src, p.language); err != nil {
-			return nil, err
+	p.language = cmp.Or(o.Language, scripting.NewestLanguage)
+	return r.run(ctx, o.Options, func() (_ operation, err error) {
+		if p.outline, err = outlineOf(p.src, p.language); err != nil {
+			return nil, exit.Mark(err, exit.ErrRefused)
 		}
 		c := change{src: p.src, options: o.Options}
 		c.warnOfSource()

@@ -68,19 +68,14 @@ func TestTyposStopNoPush(t *testing.T) {
 	}
 }
 
-func TestHeldTimerCountsOnlyOnNodesThatCountNoRejections(t *testing.T) {
-	for hasRejections, code := range map[bool]exit.Code{true: exit.OK, false: exit.Unhealthy} {
-		f := newTenants(t, 4)
-		f.AdjustReplica = func(r *directory.Replica) {
-			r.Calls.HasRejections = hasRejections
-			if r.Installed > 0 {
-				r.Timers.Held = 1
-			}
-		}
-		if got := f.push(t.Context(), app(2, "")); got.Code != code {
-			t.Errorf("with rejections %t: got %+v, want code %d", hasRejections, got, code)
+func TestHeldTimerAloneStopsNoPush(t *testing.T) {
+	f := newTenants(t, 4)
+	f.AdjustReplica = func(r *directory.Replica) {
+		if r.Installed > 0 {
+			r.Timers.Held = 1
 		}
 	}
+	f.wantReached(f.push(t.Context(), app(2, "")), exit.OK, 4)
 }
 
 func TestTimerStopsAPushByAnErrorAndNotByFail(t *testing.T) {

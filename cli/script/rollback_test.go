@@ -234,17 +234,6 @@ func TestRollbackSaysThatTheTemplateMayNotBeRead(t *testing.T) {
 	f.wantBack("t-3")
 }
 
-func TestRollbackBelowFeatureLevel8WarnsThatItChecksNothing(t *testing.T) {
-	f := tenants{new(connecttest.Fleet), t}
-	f.Adjust = func(_ string, s *core.NodeStatus) { s.Groups[0].FeatureLevel = core.FeatureLevel7 }
-	f.AddIn(t, "t-1", typedApp(1, "integer", ""), 11)
-	f.must(f.push(t.Context(), typedApp(2, "number", "")))
-	wantText(t, f.on("t-1", "rollback", "--plan").Out, "cluster upgrade", 1)
-	got := f.on("t-1", "rollback")
-	wantText(t, f.must(got), "OK version=1", 1)
-	wantText(t, got.Err, "the rows are not compared", 1)
-}
-
 func TestTemplateGoesBackLastAndOnlyWithAllTenants(t *testing.T) {
 	f := newTenants(t, 0)
 	f.Add(t, "t-0", "", typedApp(1, "integer", ""), directory.Ready)

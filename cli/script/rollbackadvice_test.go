@@ -6,7 +6,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
 	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/core"
 )
 
 func TestRollbackOfAConversionWarnsUnlessItsFunctionUsesTheMap(t *testing.T) {
@@ -47,26 +46,6 @@ func TestRollbackWhoseFunctionFailsAdvisesNoRepetition(t *testing.T) {
 		}
 	}
 	f.must(f.rollback(t.Context(), "--to=1", "--skip-function"))
-}
-
-func TestAdviceOfAnUncheckedRollbackMendsTheCommands(t *testing.T) {
-	f := tenants{new(connecttest.Fleet), t}
-	f.Adjust = func(_ string, s *core.NodeStatus) { s.Groups[0].FeatureLevel = core.FeatureLevel7 }
-	f.AddIn(t, "t-1", typedApp(1, "{ n?: integer }", ""), 11)
-	f.must(f.push(t.Context(), typedApp(2, "{ n?: integer, at?: integer }", "")))
-	f.must(f.calls("t-1", "put", "a", `{"at":1}`))
-	got := f.on("t-1", "rollback")
-	f.must(got)
-	wantText(t, got.Err, "commands can fail on rows that have fields of version 2", 1)
-	wantText(t, got.Err, "on all nodes, and then raft-client cluster upgrade", 1)
-	wantText(t, f.calls("t-1", "touch", "a").Out, "must not have the key", 1)
-	f.must(f.push(t.Context(), typedApp(2, "{ n?: integer, at?: integer }", "")))
-	f.must(f.calls("t-1", "touch", "a"))
-
-	f.must(f.on("t-1", "rollback"))
-	f.Adjust = nil
-	f.must(f.on("t-1", "upgrade"))
-	f.must(f.calls("t-1", "touch", "a"))
 }
 
 func TestRefusedRollbackNamesOneRowAndDoesNotWarnOfItsEffects(t *testing.T) {

@@ -15,14 +15,6 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// earlierLanguage is the first version of the language whose nodes can plan a rollback, and add a
-// script to a history.
-const earlierLanguage = 12
-
-// needsEarlier ends the messages about a cluster that is not known to have that version.
-const needsEarlier = "needs the permission cluster:status and feature level 8: run release 0.8 " +
-	"or later on all nodes, and then raft-client cluster upgrade"
-
 // verify refuses a rollback along a way if it would pass a left-over function, leave rows that do
 // not fit the last version, or break its invariant. Rows need not fit the versions in between. It
 // returns the report of a plan, which may be nil unless the command only plans.
@@ -205,17 +197,6 @@ func (b *rollingBack) verifier(
 	ctx context.Context, c *change, running answer, w way,
 ) func() error {
 	return func() error {
-		if can, err := b.hasEarlier(ctx, c.session, running); err != nil {
-			return err
-		} else if !can {
-			if source, _ := running["source"].(string); strings.Contains(source, "checked") {
-				c.note(fmt.Sprintf("the rows are not compared with the earlier version's types, so commands "+
-					"can fail on rows that have fields of version %d; if they do, push that version again. "+
-					"The comparison %s. After that, script upgrade lets commands keep the fields that were "+
-					"added", running.number("version"), needsEarlier))
-			}
-			return nil
-		}
 		sources, err := b.kept.sourcesOf(ctx, c.session, running, w.scripts)
 		if err == nil {
 			_, err = b.verify(ctx, c, running, sources)

@@ -24,13 +24,9 @@ type rollingBack struct {
 	version, language int64
 	flags             string // that name the target
 
-	rollout   *rollout
-	archive   *archive
-	kept      *keptScripts
-	languages struct { // the newest version of the cluster, once it is known
-		lock   fleet.Lock
-		newest uint32
-	}
+	rollout *rollout
+	archive *archive
+	kept    *keptScripts
 }
 
 // way is the scripts that a rollback installs one after the other.
@@ -53,7 +49,7 @@ func targetFlags() []cli.Flag {
 func parseTarget(c *cli.Context, r *rollout) (*rollingBack, error) {
 	b := &rollingBack{version: math.MaxInt64, language: math.MaxInt64}
 	r.skipsFunction = c.Bool("skip-function")
-	b.rollout, b.kept, b.languages.lock = r, newKeptScripts(), fleet.NewLock()
+	b.rollout, b.kept = r, newKeptScripts()
 	for i, limit := range []*int64{&b.version, &b.language} {
 		flag := targetFlags()[i].Names()[0]
 		if !c.IsSet(flag) {
@@ -73,7 +69,7 @@ func (b *rollingBack) run(ctx context.Context, o connect.Options) error {
 	b.archive = newArchive(o, r)
 	r.isRollback, r.needsScript, r.command = true, true, "raft-client script rollback"+b.flags
 	r.isOfOne = b.version != math.MaxInt64
-	return r.run(ctx, o, func(session) (operation, error) { return b, nil })
+	return r.run(ctx, o, func() (operation, error) { return b, nil })
 }
 
 func (b *rollingBack) isDone(running answer) bool {
@@ -85,23 +81,6 @@ func (b *rollingBack) nothingToDo(running answer) string {
 	return fmt.Sprintf("version %d is running", running.number("version"))
 }
 
-// hasEarlier reports whether the cluster is known to have earlierLanguage. A rollback does not need
-// the right to read the status.
-func (b *rollingBack) hasEarlier(ctx context.Context, s session, running answer) (bool, error) {
-	if running.number("language") >= earlierLanguage {
-		return true, nil
-	}
-	defer b.languages.lock.Hold()()
-	if b.languages.newest == 0 {
-		newest, err := s.language(ctx)
-		if err != nil && !core.IsDenied(err) {
-			return false, err
-		}
-		b.languages.newest = newest
-	}
-	return b.languages.newest >= earlierLanguage, nil
-}
-
 // check finds the way back and, unless the command only plans, completes the machine's history.
 func (b *rollingBack) check(
 	ctx context.Context, c *change, m *fleet.Machine, running answer,
@@ -110,11 +89,7 @@ func (b *rollingBack) check(
 		return nil
 	}
 	if b.rollout.fleet != nil { // a machine that is created later may need its scripts
-		can, err := b.hasEarlier(ctx, c.session, running)
-		if can {
-			err = b.kept.remember(ctx, c.session, m.Name, running)
-		}
-		if err != nil {
+		if err := b.kept.remember(ctx, c.session, m.Name, running); err != nil {
 			return err
 		}
 	}
@@ -134,11 +109,6 @@ func (b *rollingBack) plan(
 ) (answer, error) {
 	if !b.rollout.isPlan { // a failure stops no other machine, so apply verifies
 		return nil, nil
-	}
-	if can, err := b.hasEarlier(ctx, c.session, running); err != nil {
-		return nil, err
-	} else if !can {
-		return nil, &refusal{&core.Failure{Code: scripting.Refused, Message: "--plan " + needsEarlier}}
 	}
 	w, err := b.findWay(ctx, c, m, running)
 	if err != nil {
@@ -209,14 +179,7 @@ func (b *rollingBack) findEarlier(
 	if m == nil || version <= 1 || lacksOnlyLanguage {
 		return nil, none("")
 	}
-	const forward = "a new version whose migrate or convert gives the data its earlier form"
-	switch can, err := b.hasEarlier(ctx, c.session, scripts[0]); {
-	case err != nil:
-		return nil, err
-	case !can:
-		return nil, none("; to take one from another machine " + needsEarlier + "; otherwise push " +
-			forward)
-	case len(scripts) > scripting.MaxPast:
+	if len(scripts) > scripting.MaxPast {
 		return nil, none(fmt.Sprintf("; go back to version %d first", version))
 	}
 	template, err := b.rollout.templateOf(m)
@@ -226,6 +189,7 @@ func (b *rollingBack) findEarlier(
 	} else if err != nil {
 		return nil, err
 	}
+	const forward = "a new version whose migrate or convert gives the data its earlier form"
 	switch earlier, err := b.borrow(ctx, c, template, scripts[0]["name"], oldest); {
 	case earlier != nil || err != nil:
 		return earlier, err

@@ -1,7 +1,6 @@
 package script
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -141,22 +140,18 @@ func parseRollout(c *cli.Context, o connect.Options) (r *rollout, err error) {
 
 // run carries out the rollout, and reports its errors. begin returns the operation.
 func (r *rollout) run(
-	ctx context.Context, o connect.Options, begin func(cluster session) (operation, error),
+	ctx context.Context, o connect.Options, begin func() (operation, error),
 ) error {
 	if o.Pattern == "" {
 		return r.runByName(ctx, o, begin)
 	}
-	err := fleet.With(ctx, o, true, func(f *fleet.Fleet) error {
+	err := fleet.With(ctx, o, true, func(f *fleet.Fleet) (err error) {
 		r.fleet = f
 		r.directory = func() (*directory.Directory, error) { return f.Directory, nil }
 		if err := f.LeaveOut(r.except); err != nil {
 			return err
 		}
-		err := inSession(f.Options, func(s session) (err error) {
-			r.operation, err = begin(s)
-			return err
-		})
-		if err != nil {
+		if r.operation, err = begin(); err != nil {
 			return err
 		}
 		defer r.warnOfTemplates(ctx)
@@ -175,12 +170,12 @@ func (r *rollout) run(
 
 // runByName is run for the machine of o.
 func (r *rollout) runByName(
-	ctx context.Context, o connect.Options, begin func(cluster session) (operation, error),
+	ctx context.Context, o connect.Options, begin func() (operation, error),
 ) error {
 	o.NoSession = o.NoSession || r.isPlan // a session would change the state
 	r.directory = fleet.Once(func() (*directory.Directory, error) { return fleet.List(ctx, o) })
 	return withSession(o, func(s session) (err error) {
-		if r.operation, err = begin(s); err != nil {
+		if r.operation, err = begin(); err != nil {
 			return err
 		}
 		c, m := r.newChange(s, o), &fleet.Machine{Name: o.OnMachine}
@@ -216,8 +211,8 @@ func (r *rollout) runByName(
 }
 
 func (r *rollout) printInstalled(o connect.Options, installed answer) error {
-	if u, ok := r.operation.(*upgrading); ok {
-		return printUpgraded(o, installed, uint32(cmp.Or(installed.number("language"), int64(u.goal))))
+	if _, ok := r.operation.(*upgrading); ok {
+		return printUpgraded(o, installed)
 	}
 	return printInstalled(o, installed)
 }

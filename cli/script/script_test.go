@@ -18,13 +18,9 @@ import (
 const hash1 = "0101010101010101010101010101010101010101010101010101010101010101"
 
 // cluster returns a mock of a cluster that runs version 1 of a script and accepts version 2. fail
-// has the failures to return, by call. If earlier is set, the nodes do not support the newest
-// version of the language.
-func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
-	groups := []core.GroupStatus{{Group: core.DefaultGroup, Leader: 1, Placed: !earlier}}
-	if !earlier {
-		groups[0].FeatureLevel = core.NewestFeatureLevel()
-	}
+// has the failures to return, by call.
+func cluster(fail map[string]*core.Failure) *connecttest.Cluster {
+	groups := []core.GroupStatus{{Group: core.DefaultGroup, Leader: 1}}
 	installed := map[string]any{"name": "kv", "version": 2, "hash": "22ff", "index": 9}
 	nodes := map[string]core.NodeStatus{"127.0.0.1:8101": {Groups: groups}}
 	return &connecttest.Cluster{Nodes: nodes, Answer: func(call string) (any, error) {
@@ -37,10 +33,10 @@ func cluster(fail map[string]*core.Failure, earlier bool) *connecttest.Cluster {
 			return map[string]any{
 				"name": "kv", "version": 1, "hash": hash1, "index": 2, "language": 1,
 				"source": "return {}\n", "history": []any{
-					map[string]any{"version": 0, "hash": "00ee", "index": 1},
+					map[string]any{"version": 0, "hash": "00ee", "index": 1, "language": 5},
 				},
 			}, nil
-		case "@rehearse", "@push(plan)", "@upgrade(plan)":
+		case "@push(plan)", "@upgrade(plan)":
 			return map[string]any{
 				"name": "kv", "version": 2, "hash": "22ff", "index": 8, "from": 1, "replaces": hash1,
 				"steps": 12, "memory": 345, "before": map[string]any{"kv": 3, "old": 1},
@@ -94,8 +90,8 @@ func TestScriptCommands(t *testing.T) {
 			"kv      1        2      " + hash1 + "  1\n" +
 			"before  0        1      00ee" + strings.Repeat(" ", 62) + "5\n"}},
 		{"show as json", []string{"show", "--output", "json"}, nil, "@script", connecttest.Outcome{
-			Out: `{"hash":"` + hash1 + `","history":[{"hash":"00ee","index":1,"version":0}],"index":2,` +
-				`"language":1,"name":"kv","version":1}` + "\n"}},
+			Out: `{"hash":"` + hash1 + `","history":[{"hash":"00ee","index":1,"language":5,"version":0}],` +
+				`"index":2,"language":1,"name":"kv","version":1}` + "\n"}},
 		{"source", []string{"show", "--source"}, nil, "@script", connecttest.Outcome{Out: "return {}\n"}},
 		{"nothing to show", []string{"show"}, map[string]*core.Failure{"@script": failure("no_script")},
 			"@script", connecttest.Outcome{Code: exit.Failed,
@@ -133,7 +129,7 @@ func TestScriptCommands(t *testing.T) {
 			"wrong number of arguments: got 0, want FILE [SOURCE]\nTry: prog script push --help\n"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cluster := cluster(c.fail, false)
+			cluster := cluster(c.fail)
 			got := cluster.Run(t, New, "", append([]string{"script"}, c.words...)...)
 			if names := names(cluster); got != c.want || names != c.calls {
 				t.Errorf("got  %+v by %s\nwant %+v by %s", got, names, c.want, c.calls)
@@ -142,71 +138,15 @@ func TestScriptCommands(t *testing.T) {
 	}
 }
 
-// TestLanguageOfPush checks that push uses the newest version of the language that all nodes
-// support.
-func TestLanguageOfPush(t *testing.T) {
-	for _, earlier := range []bool{false, true} {
-		want := scripting.NewestLanguage
-		if earlier {
-			want = scripting.OldestLanguage
-		}
-		cluster := cluster(nil, earlier)
-		got := cluster.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
-		call := fmt.Sprintf(",%d", want)
-		if got.Code != exit.OK || !strings.HasSuffix(names(cluster), " @push") ||
-			!strings.Contains(cluster.Calls[len(cluster.Calls)-1], call+",") {
-			t.Errorf("earlier %t: got %+v by %.2000q", earlier, got, cluster.Calls)
-		}
-	}
-}
-
-// TestPushWaitsForTheFirstLeader has a restored cluster, which gets its feature level with the
-// election that a query waits for.
-func TestPushWaitsForTheFirstLeader(t *testing.T) {
-	c := cluster(nil, false)
-	groups, answer := c.Nodes["127.0.0.1:8101"].Groups, c.Answer
-	elected := groups[0]
-	groups[0] = core.GroupStatus{Group: core.DefaultGroup}
-	c.Answer = func(call string) (any, error) {
-		groups[0] = elected
-		return answer(call)
-	}
+// TestPushIsInTheNewestLanguageAtAnyLevel has a restored cluster, whose nodes have yet to raise the
+// feature level.
+func TestPushIsInTheNewestLanguageAtAnyLevel(t *testing.T) {
+	c := cluster(nil)
+	c.Nodes["127.0.0.1:8101"].Groups[0].FeatureLevel = core.FeatureLevel1
 	got := c.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
-	if got.Code != exit.OK || names(c) != "@script @script @trial @push" {
-		t.Errorf("got %+v by %s", got, names(c))
-	}
-}
-
-// TestUpgradeWaitsForAllNodes checks that upgrade is refused while nodes do not support the newest
-// version of the language.
-func TestUpgradeWaitsForAllNodes(t *testing.T) {
-	const first = "raft-client cluster upgrade must run first"
-	for why, failure := range map[string]*core.Failure{
-		first + `"}`: nil,
-		first + ", and cannot yet: node 3 is old": {Code: "invalid", Message: "node 3 is old"},
-	} {
-		cluster := cluster(map[string]*core.Failure{"change": failure}, true)
-		got := cluster.Run(t, New, "", "script", "upgrade")
-		if got.Code != exit.Refused || !strings.Contains(got.Out, why) ||
-			names(cluster) != "@script change" {
-			t.Errorf("got %+v by %q", got, cluster.Calls)
-		}
-	}
-}
-
-func TestUpgradeOfAMachineAsksTheClusterWhetherItCanUpgrade(t *testing.T) {
-	c := cluster(nil, true)
-	answer := c.Answer
-	c.Answer = func(call string) (any, error) {
-		if nameOf(call) == "change" && c.Config.Machine != "" {
-			return nil, &core.Failure{Code: "invalid", Message: "the cluster places the replicas"}
-		}
-		return answer(call)
-	}
-	got := c.Run(t, New, "", "script", "upgrade", "--on-machine", "shop")
-	if got.Code != exit.Refused || !strings.Contains(got.Out, `must run first"}`) ||
-		names(c) != "@script change" {
-		t.Errorf("got %+v by %q", got, c.Calls)
+	if got.Code != exit.OK || names(c) != "@script @trial @push" ||
+		!strings.Contains(c.Calls[len(c.Calls)-1], fmt.Sprintf(",%d,", scripting.NewestLanguage)) {
+		t.Errorf("got %+v by %.2000q", got, c.Calls)
 	}
 }
 
@@ -231,51 +171,40 @@ func nameOf(call string) string {
 	return name
 }
 
-func TestPlanIsARehearsalUntilClusterUpgrade(t *testing.T) {
-	for earlier, want := range map[bool]string{
-		false: "@script @trial @push(plan)", true: "@script @rehearse",
-	} {
-		cluster := cluster(nil, earlier)
-		got := cluster.Run(t, New, "", "script", "check", script(t, string(scripting.Default().Text)))
-		if got.Code != exit.OK || names(cluster) != want || !cluster.Config.NoSession {
-			t.Errorf("got %+v by %s, want %s without a session", got, names(cluster), want)
-		}
+func TestPlanOpensNoSession(t *testing.T) {
+	c := cluster(nil)
+	got := c.Run(t, New, "", "script", "check", script(t, string(scripting.Default().Text)))
+	if got.Code != exit.OK || names(c) != planCalls || !c.Config.NoSession {
+		t.Errorf("got %+v by %s, want %s without a session", got, names(c), planCalls)
 	}
 }
 
 func TestLossesArePrintedJustBeforeTheEntry(t *testing.T) {
 	file := script(t, string(scripting.Default().Text))
-	for _, earlier := range []bool{false, true} {
-		for _, words := range [][]string{{"push", file}, {"check", file}, {"rollback"}} {
-			for _, isOld := range []bool{false, true} {
-				cluster, want := cluster(nil, earlier), "warning: a timer is lost\n"
-				answer := cluster.Answer
-				cluster.Answer = func(call string) (any, error) {
-					switch {
-					case nameOf(call) != "@losses":
-						return answer(call)
-					case isOld:
-						want = ""
-						return nil, &core.Failure{Code: scripting.UnknownQuery}
-					}
-					return map[string]any{"warnings": []any{"a timer is lost"}}, nil
+	for _, words := range [][]string{{"push", file}, {"check", file}, {"rollback"}} {
+		for isRefused, want := range map[bool]string{false: "warning: a timer is lost\n", true: ""} {
+			cluster := cluster(nil)
+			answer := cluster.Answer
+			cluster.Answer = func(call string) (any, error) {
+				switch {
+				case nameOf(call) != "@losses":
+					return answer(call)
+				case isRefused: // the entry decides
+					return nil, &core.Failure{Code: scripting.Refused}
 				}
-				got := cluster.Run(t, New, "", append([]string{"script"}, words...)...)
-				if earlier && words[0] == "check" {
-					want += "warning: the plan does not show what migrate writes until raft-client cluster " +
-						"upgrade has run; --replay shows it\n"
-				}
-				if got.Code != exit.OK || got.Err != want ||
-					nameOf(cluster.Calls[len(cluster.Calls)-2]) != "@losses" {
-					t.Errorf("%s: got %+v by %s", words[0], got, names(cluster))
-				}
+				return map[string]any{"warnings": []any{"a timer is lost"}}, nil
+			}
+			got := cluster.Run(t, New, "", append([]string{"script"}, words...)...)
+			if got.Code != exit.OK || got.Err != want ||
+				nameOf(cluster.Calls[len(cluster.Calls)-2]) != "@losses" {
+				t.Errorf("%s: got %+v by %s", words[0], got, names(cluster))
 			}
 		}
 	}
 }
 
 func TestPushNeedsNoRightToReadTheScript(t *testing.T) {
-	cluster := cluster(map[string]*core.Failure{"@script": {Code: core.CodeForbidden}}, false)
+	cluster := cluster(map[string]*core.Failure{"@script": {Code: core.CodeForbidden}})
 	got := cluster.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
 	if want := "@script @trial @push"; got.Code != exit.OK || names(cluster) != want {
 		t.Errorf("got %+v by %s, want %s", got, names(cluster), want)
@@ -283,7 +212,7 @@ func TestPushNeedsNoRightToReadTheScript(t *testing.T) {
 }
 
 func TestMissingFileIsUsage(t *testing.T) {
-	cluster := cluster(nil, false)
+	cluster := cluster(nil)
 	got := cluster.Run(t, New, "", "script", "push", filepath.Join(t.TempDir(), "none.lua"))
 	if got.Code != exit.Usage || !strings.Contains(got.Err, "no such file") || len(cluster.Calls) > 0 {
 		t.Errorf("got %+v, %q", got, cluster.Calls)
@@ -296,7 +225,7 @@ func TestRefusalOfAVersionHasARemedyIfTheDefaultMachineRuns(t *testing.T) {
 	builtIn := fmt.Sprintf("%x", sha256.Sum256(scripting.NewestKV().Text))
 	for _, hash := range []string{builtIn, hash1} {
 		for _, command := range []string{"push", "check"} {
-			c := cluster(nil, false)
+			c := cluster(nil)
 			c.Answer = func(call string) (any, error) {
 				if nameOf(call) == "@script" {
 					return map[string]any{"name": "kv", "hash": hash}, nil

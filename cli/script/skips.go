@@ -166,16 +166,12 @@ func (j *jump) rewritesOf(ctx context.Context, k keptScript) []scripting.Rewrite
 }
 
 // known returns the scripts of the template above the base, and those of the other machines above
-// the running version, by ascending version. For each script it prefers a machine that runs it,
-// since nodes of 0.7 show no other source.
+// the running version, by ascending version.
 func (j *jump) known() (all []keptScript) {
 	for _, k := range slices.Concat(j.others...) {
-		switch at := slices.IndexFunc(all, func(x keptScript) bool { return x.hash == k.hash }); {
-		case k.version <= j.base.version, k.version <= j.from() && !j.template.has(k.hash):
-		case at < 0:
+		isBehind := k.version <= j.base.version || k.version <= j.from() && !j.template.has(k.hash)
+		if !isBehind && !history(all).has(k.hash) {
 			all = append(all, k)
-		case k.isRunning && !all[at].isRunning:
-			all[at] = k
 		}
 	}
 	slices.SortStableFunc(all, func(a, b keptScript) int { return cmp.Compare(a.version, b.version) })

@@ -46,8 +46,8 @@ type change struct {
 
 	from       [sha256.Size]byte // the hash of the running script
 	converts   int64             // the number of rows to convert
-	conversion conversion
-	onCopy     string // the outcome of the invariant on a copy of the state; empty: none
+	conversion reserved.Writes   // of the functions of convert, by the pages of the trial
+	onCopy     string            // the outcome of the invariant on a copy of the state; empty: none
 	misfits    []*misfits
 	converting []string // the maps whose conversion by the running script goes on
 	isPrepared bool     // builds may exist
@@ -137,9 +137,11 @@ func (c *change) tryRows(ctx context.Context) (page answer, err error) {
 			}
 		}
 		c.converts += page.number("rows")
-		if err := c.conversion.add(page); err != nil {
+		writes, err := page.writes()
+		if err != nil {
 			return nil, err
 		}
+		c.conversion.Add(writes...)
 		c.addMisfits(page)
 		read += page.number("read")
 		if page["all"] != nil {

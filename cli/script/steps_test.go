@@ -31,7 +31,7 @@ func TestPushTriesAllPagesAndWaitsForBuilds(t *testing.T) {
 			before + " @push @cancel", exit.Refused},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cluster := cluster(map[string]*core.Failure{"@push": c.failure}, false)
+			cluster := cluster(map[string]*core.Failure{"@push": c.failure})
 			answers, others := map[string][]any{
 				"@trial": {map[string]any{"replaces": hash1, "rows": 3, "writes": []any{}, "next": "a:00"},
 					map[string]any{"replaces": hash1, "rows": 4, "writes": []any{}, "builds": 1,
@@ -62,7 +62,7 @@ func TestPushAndRollbackNeedTheServicesOnAllMembers(t *testing.T) {
 	file := script(t, string(scripting.Default().Text))
 	for _, words := range [][]string{{"script", "push", file}, {"script", "rollback"}} {
 		for _, has := range []bool{true, false} {
-			cluster := cluster(nil, false)
+			cluster := cluster(nil)
 			node := cluster.Nodes["127.0.0.1:8101"]
 			node.Node, node.Groups[0].Members = 1, []core.MemberStatus{{ID: 1, Role: "voter"}}
 			node.Services = []core.ServiceStatus{
@@ -93,7 +93,7 @@ func TestPushWaitsForConversions(t *testing.T) {
 	going := map[string]any{"collection": "a", "done": 3, "rows": 7}
 	stopped := map[string]any{"collection": "a", "key": 4, "failure": "bad"}
 	for code, last := range map[exit.Code]any{exit.OK: left(), exit.Failed: left(going, stopped)} {
-		cluster := cluster(nil, false)
+		cluster := cluster(nil)
 		polls, others := 0, cluster.Answer
 		cluster.Answer = func(call string) (any, error) {
 			switch nameOf(call) {
@@ -120,7 +120,7 @@ func TestPushWaitsForConversions(t *testing.T) {
 func TestRollbackWarnsThatItsBuildWaitsForAConversion(t *testing.T) {
 	builds := []any{map[string]any{"target": "a", "complete": true}}
 	for _, conversions := range [][]any{nil, {map[string]any{"collection": "a"}}} {
-		cluster := cluster(nil, false)
+		cluster := cluster(nil)
 		others := cluster.Answer
 		cluster.Answer = func(call string) (any, error) {
 			switch nameOf(call) {

@@ -11,10 +11,6 @@ import (
 
 // upgrading is the operation of an upgrade. The machines may run different scripts.
 type upgrading struct {
-	language uint32 // the newest that the cluster has
-	goal     uint32 // a machine that has it needs no change
-	isWarned bool   // of a language that is not the newest
-
 	mu       sync.Mutex
 	warnings map[any]string // of the source, by its hash
 }
@@ -23,26 +19,12 @@ type upgrading struct {
 // Plan, tries that.
 func upgrade(ctx context.Context, o UpgradeOptions, r *rollout) error {
 	r.isPlan, r.needsScript = o.Plan, true
-	return r.run(ctx, o.Options, func(cluster session) (operation, error) {
-		language, err := cluster.language(ctx)
-		if err != nil {
-			return nil, err
-		}
-		u := &upgrading{language: language, goal: scripting.NewestLanguage, warnings: map[any]string{}}
-		if !r.isRepeatable {
-			return u, nil
-		}
-		if language == scripting.OldestLanguage {
-			return nil, withExitCode(&refusal{cluster.upgradeFirst(ctx)})
-		}
-		warnOfOlderLanguage(o.Err, language)
-		u.goal, u.isWarned = language, true
-		return u, nil
-	})
+	u := &upgrading{warnings: map[any]string{}}
+	return r.run(ctx, o.Options, func() (operation, error) { return u, nil })
 }
 
 func (u *upgrading) isDone(running answer) bool {
-	return running.number("language") >= int64(u.goal)
+	return running.number("language") >= scripting.NewestLanguage
 }
 
 func (u *upgrading) nothingToDo(answer) string {
@@ -50,13 +32,7 @@ func (u *upgrading) nothingToDo(answer) string {
 }
 
 func (u *upgrading) check(ctx context.Context, c *change, _ *fleet.Machine, running answer) error {
-	if u.language == scripting.OldestLanguage || running.number("language") == int64(u.language) {
-		return &refusal{c.upgradeFirst(ctx)}
-	}
-	if !u.isWarned && !c.options.JSON { // the JSON names the language
-		warnOfOlderLanguage(c.options.Err, u.language)
-	}
-	c.src, c.language = sourceOf(running), u.language
+	c.src, c.language = sourceOf(running), scripting.NewestLanguage
 	u.warnOfSource(c, running["hash"])
 	return c.warnOfLosses(ctx)
 }
@@ -64,8 +40,8 @@ func (u *upgrading) check(ctx context.Context, c *change, _ *fleet.Machine, runn
 func (u *upgrading) plan(
 	ctx context.Context, c *change, _ *fleet.Machine, _ answer,
 ) (answer, error) {
-	data, err := scripting.EncodeUpgradePlan(u.language)
-	return c.try(ctx, c.src, u.language, data, err)
+	data, err := scripting.EncodeUpgradePlan(scripting.NewestLanguage)
+	return c.try(ctx, data, err)
 }
 
 // warnOfSource is change.warnOfSource, but checks each distinct source once.
@@ -90,12 +66,12 @@ func (u *upgrading) apply(ctx context.Context, c *change) (answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := scripting.EncodeUpgrade(from, u.language)
+	data, err := scripting.EncodeUpgrade(from, scripting.NewestLanguage)
 	installed, err := c.command(ctx, data, err)
 	if err != nil {
 		return nil, &refusal{err}
 	}
-	installed["language"] = u.language
+	installed["language"] = uint32(scripting.NewestLanguage)
 	return installed, nil
 }
 

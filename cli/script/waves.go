@@ -261,9 +261,7 @@ func installedAt(m *fleet.Machine) core.Index {
 
 // hasTraffic reports whether a watched machine may be called soon.
 func (r *rollout) hasTraffic() bool {
-	return r.isTried || r.wasCalled() || slices.ContainsFunc(r.watched, func(m *fleet.Machine) bool {
-		return len(r.before[m].uncounted) > 0
-	})
+	return r.isTried || r.wasCalled()
 }
 
 // wasCalled reports whether a watched machine was called in the minute before its change.
@@ -274,15 +272,10 @@ func (r *rollout) wasCalled() bool {
 	})
 }
 
-// lacksCalls reports whether a function that was in steady use has not run in the new version, or
-// the nodes cannot tell.
+// lacksCalls reports whether a function that was in steady use has not run in the new version.
 func (r *rollout) lacksCalls() bool {
 	for _, m := range r.watched {
-		h := r.changedHealthOf(m)
-		if len(h.calls) == 0 && len(h.uncounted) > 0 {
-			return true
-		}
-		for f := range h.calls {
+		for f := range r.changedHealthOf(m).calls {
 			isSteady := !f.ofRejections && r.before[m].calls[f].Periods >= steadyPeriods
 			if isSteady && r.shares[f].now.Calls == 0 {
 				return true
@@ -367,20 +360,11 @@ func (r *rollout) warnOfGaps() {
 		return
 	}
 	o := r.fleet.Options
-	var uncounted []core.NodeID
-	for _, m := range r.watched {
-		uncounted = append(uncounted, r.changedHealthOf(m).uncounted...)
-	}
 	if silent := r.silent(); len(silent) > 0 {
 		fmt.Fprintf(o.Err, "warning: no replica has reported on the new version (on %s)\n",
 			fleet.Some(silent))
 	}
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(uncounted))) {
-		fmt.Fprintf(o.Err, "warning: node %d, or the node that has asked it, is of a release that "+
-			"counts no calls by version; there, only a function that keeps failing with script errors was "+
-			"noticed\n", id)
-	}
-	if !r.isTried && len(uncounted) == 0 {
+	if !r.isTried {
 		fmt.Fprintf(o.Err, "warning: no call has tried the new version; once calls have come, run: "+
 			"raft-client cluster why%s\n", r.flags)
 	}

@@ -3,7 +3,6 @@ package script
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -213,29 +212,6 @@ func TestSkipChecksWarnsOfCrashes(t *testing.T) {
 	})
 }
 
-func TestPushBesideNodesThatCountNoCallsSaysSo(t *testing.T) {
-	f := newTenants(t, 4)
-	f.AdjustReplica = func(r *directory.Replica) { r.Calls = nil }
-	got := f.push(t.Context(), app(2, ""))
-	f.wantReached(got, exit.OK, 4)
-	wantText(t, got.Err, "counts no calls by version", 1)
-	wantText(t, got.Err, "no call has tried", 0)
-}
-
-func TestPushBesideNodesThatCountNoCallsWaitsForTheirVerdict(t *testing.T) {
-	withTraffic(t, 20, "", everyTenant, time.Second, func(f tenants) {
-		f.AdjustReplica = func(r *directory.Replica) {
-			if slices.ContainsFunc(r.Calls.Functions, func(c core.FunctionCalls) bool {
-				return c.Now.Crashes >= 5
-			}) {
-				problems["keeps failing"](r)
-			}
-			r.Calls = nil
-		}
-		f.wantReached(f.deploy(shop(2, alwaysCrashes)), exit.Unhealthy, 3)
-	})
-}
-
 func TestPushStopsIfItCannotCheck(t *testing.T) {
 	f := newTenants(t, 4)
 	f.at("", "survey", func(do func() error) error {
@@ -247,20 +223,18 @@ func TestPushStopsIfItCannotCheck(t *testing.T) {
 	f.wantReached(f.push(t.Context(), app(2, "")), exit.Unavailable, 2)
 }
 
-// problems are those that nodes of every release report.
+// problems are those that a replica reports apart from its calls.
 var problems = map[string]func(*directory.Replica){
 	"keeps failing": func(r *directory.Replica) {
 		r.Crashing = []core.CrashingFunction{{Name: "put"}}
 	},
-	"timers have": func(r *directory.Replica) { r.Timers.Held = 1 },
-	"conversion":  func(r *directory.Replica) { r.StoppedConversions = []string{"rows"} },
+	"conversion": func(r *directory.Replica) { r.StoppedConversions = []string{"rows"} },
 }
 
 func TestPushStopsIfAMachineHasANewProblem(t *testing.T) {
 	for name, add := range problems {
 		f := newTenants(t, 4)
 		f.AdjustReplica = func(r *directory.Replica) { // t-1 has had it before
-			r.Calls = nil
 			if r.Name == "t-1" || r.Name == "t-2" && r.Installed > 0 {
 				add(r)
 			}
