@@ -72,8 +72,7 @@ func New(s program.Streams) *cli.Command {
 				Flags: append(hosts(), &cli.BoolFlag{
 					Name: "shared", Usage: "create one certificate for all nodes, instead of one for each ID",
 				}),
-				Description: "The certificate identifies a node to its peers and to its clients. Nodes\n" +
-					"up to version 0.6 refuse a shared one.\n\n" +
+				Description: "The certificate identifies a node to its peers and to its clients.\n\n" +
 					"  tidelock certs node --shared --hosts 'db.example.org,*.db.example.org'\n" +
 					"  tidelock certs node 1 --hosts a.example.org,10.0.0.1",
 			}),

@@ -5,18 +5,13 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connecttest"
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-func TestDescribesTheScriptOfAnEarlierNode(t *testing.T) {
-	c := &connecttest.Cluster{Answer: func(call string) (any, error) {
-		if strings.Contains(call, "@describe") {
-			return nil, &core.Failure{Code: scripting.UnknownQuery}
-		}
-		return map[string]any{"source": "return { name = 'm', version = 2, commands = {\n" +
-			"-- Adds\x1b. More.\n---@param n integer how much\nadd = function(n) end } }"}, nil
-	}}
+func TestDescribesTheScript(t *testing.T) {
+	c := connecttest.Running(t, scripting.Source{Name: "m.lua", Text: []byte(
+		"return { name = 'm', version = 2, commands = {\n" +
+			"-- Adds\x1b. More.\n---@param n integer how much\nadd = function(n) end } }")})
 	for line, want := range map[string]string{
 		"": "m version 2\n\nCommands:\n  add(n: integer)\n      Adds\\u001b.\n\nTypes",
 		"add": "command add(n: integer), at m.lua:4\nAdds\\u001b. More.\n" +

@@ -168,7 +168,7 @@ func (p *replayed) print(o Options, r played) error {
 
 // warnOfLeftOut counts the entries after the last one that was known to be committed.
 func (o Options) warnOfLeftOut(to, last core.Index) {
-	// Programs of earlier releases compare both streams of a replay that saves nothing.
+	// A program may compare both streams of a replay that saves nothing.
 	isRead := o.save != "" || program.IsTerminal(o.Err)
 	if skipped := last - to; skipped > 0 && isRead && o.To == 0 && !o.salvage {
 		fmt.Fprintf(o.Err, "warning: entries after %d are left out, since the log does not show that "+

@@ -48,7 +48,7 @@ type row struct {
 	Client    uint64     `json:"client,string,omitempty"`
 	Sequence  uint64     `json:"sequence,omitempty"` // the command's number in the client's session
 	User      string     `json:"user,omitempty"`
-	Command   string     `json:"command,omitempty"` // as earlier releases print it
+	Command   string     `json:"command,omitempty"` // for programs; its form is stable
 	Words     string     `json:"words,omitempty"`   // for people; empty: Command will do
 	Bytes     int        `json:"bytes"`
 

@@ -177,19 +177,7 @@ func (u *undoing) checkCluster(ctx context.Context) error {
 	if d, _ := api.DecodeDescription(reply.Value); d.Language == 0 {
 		return &rerun.RefusalError{Reason: "the machine runs no Lua script"}
 	}
-	g, _, err := u.session.Group(ctx)
-	if err != nil || g.Role != "leader" { // another replica may not know the level; the log does
-		return err
-	}
-	return checkUndoLevel(g.FeatureLevel)
-}
-
-func checkUndoLevel(level core.FeatureLevel) error {
-	if level >= core.LevelUndo {
-		return nil
-	}
-	return &rerun.RefusalError{Reason: fmt.Sprintf("an undo needs feature level %d, and the machine "+
-		"has %d until raft-client cluster upgrade has run", core.LevelUndo, level)}
+	return nil
 }
 
 // withRemedy adds to a refusal the command that gets the earlier rows.
@@ -249,9 +237,6 @@ func (u *undoing) plan(ctx context.Context) (rerun.Plan, error) {
 		return rerun.Plan{}, err
 	}
 	u.meter.Clear()
-	if err := checkUndoLevel(u.replay.At.Membership.FeatureLevel()); err != nil {
-		return rerun.Plan{}, err
-	}
 	for _, name := range u.selection.Keep {
 		if !u.undo.HasCollection(name) {
 			return rerun.Plan{}, exit.Usagef("--keep: the script has no collection %.80q", name)

@@ -36,8 +36,8 @@ func New(s program.Streams) *cli.Command {
 			"does not change. The target is valid only after it has been read back and compared.\n" +
 			"Both stores take their options as in a node. Then start the node with --store and\n" +
 			"the new name. Take one node at a time, and wait for tidelock ready --safe before\n" +
-			"each stop. Only with fewer than three voters, a machine with one replica or nodes\n" +
-			"of 0.7, wait for cluster status instead.\n\n" +
+			"each stop. Only with fewer than three voters or a machine with one replica,\n" +
+			"wait for cluster status instead.\n\n" +
 			"  tidelock migrate-store --from wal:data/node1 --to pebble:data/node1 --check\n" +
 			"  tidelock migrate-store --from wal:data/node1 --to pebble:data/node1",
 		Flags: append([]cli.Flag{

@@ -39,8 +39,6 @@ type Options struct {
 	// ResetTime sets a log time that is ahead back to the time at which the backup was made.
 	ResetTime bool
 
-	Procs int // Deprecated: it has no effect.
-
 	plugin machineplugin.Choice // in place of Config.Machine, which has a default
 }
 
@@ -264,10 +262,6 @@ func (o Options) warn(r datadir.Restored) {
 		quote.Fprintf(o.Err, "the time of the log is set back by %v, but timers keep their dates. "+
 			"When all nodes run, for each schedule in raft-client timers list: raft-client timers "+
 			"skip NAME\n", r.SetBack.Round(time.Second))
-	}
-	if r.History == 0 {
-		fmt.Fprintln(o.Err, "the backup has the format of version 0.1; when all nodes run: raft-client "+
-			"cluster upgrade")
 	}
 }
 

@@ -102,7 +102,7 @@ func (o Options) admission(nodes []diagnose.Node) (core.Admission, error) {
 			"runs and is in --endpoints", client.ErrUnavailable, o.Node)
 	case nodes[i].Status.DiskID == 0:
 		return core.Admission{}, &core.Failure{Code: "invalid", Message: fmt.Sprintf(
-			"node %d has no disk id: it runs an earlier version; update its binary first", o.Node)}
+			"node %d has no disk id", o.Node)}
 	}
 	return core.Admission{Node: o.Node, Disk: nodes[i].Status.DiskID}, nil
 }

@@ -26,8 +26,7 @@ func TestAdmit(t *testing.T) {
 			[]string{said + "h:1", said + "h:3", "probe"}},
 		{"3", "h:1 h:3", exit.Failed, `{"error":"invalid","message":"node 1 leads"}` + "\n",
 			[]string{said + "h:1", said + "h:3"}},
-		{"1", "", exit.Failed, `{"error":"invalid","message":"node 1 has no disk id: it runs an ` +
-			`earlier version; update its binary first"}` + "\n", nil},
+		{"1", "", exit.Failed, `{"error":"invalid","message":"node 1 has no disk id"}` + "\n", nil},
 		{"x", "", exit.Usage, "", nil},
 	} {
 		cluster := &connecttest.Cluster{

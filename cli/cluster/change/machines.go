@@ -2,7 +2,6 @@ package change
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -26,8 +25,6 @@ func checkCutOff(ctx context.Context, o Options) error {
 		return err
 	})
 	switch {
-	case errors.Is(err, client.ErrInvalid): // a version without machines
-		return nil
 	case core.IsDenied(err):
 		quote.Fprintf(o.Err, "warning: machines on nodes that are cut off were not checked: %v\n", err)
 		return nil

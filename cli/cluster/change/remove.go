@@ -32,7 +32,7 @@ func moveAndRemove(
 	for _, step := range o.Change.Steps {
 		leaving = append(leaving, step.Node)
 	}
-	err = refusal // it stands for an earlier version, and for a user who may not read the directory
+	err = refusal // it stands for a user who may not read the directory
 	_ = o.WithDirectory(func(c *client.Client) error {
 		d, unread := c.Machines(ctx)
 		if unread != nil || !hasReplicas(d, leaving) {

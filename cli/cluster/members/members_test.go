@@ -62,7 +62,6 @@ func TestMembersAreTheLeaders(t *testing.T) {
 func TestDrainedNodeIsNoSpareForNamedMachines(t *testing.T) {
 	leader := node(1, 1, "leader", core.MemberStatus{ID: 1, Role: "voter"},
 		core.MemberStatus{ID: 4, Role: "learner", Addr: "h:9004"})
-	leader.Groups[0].FeatureLevel = core.LevelDirectory
 	leader.Discovery = &core.DiscoveryStatus{Successors: map[core.NodeID]core.NodeID{1: 4}}
 	cluster := &connecttest.Cluster{
 		Nodes: map[string]core.NodeStatus{"h:1": leader},

@@ -22,7 +22,6 @@ type sight struct {
 	// Set by askNodes.
 	surveyed []diagnose.Node // the nodes that answer both this client and the survey
 	cutOff   []core.NodeID   // the nodes that answer this client, but not the survey
-	level    core.FeatureLevel
 }
 
 // look surveys the cluster.
@@ -57,8 +56,7 @@ func (s *sight) askNodes(ctx context.Context, o connect.Options) error {
 	for _, n := range nodes {
 		switch {
 		case n.Status != nil && s.isSurveyed[n.ID]:
-			g, _ := n.Status.Group(core.DefaultGroup)
-			s.level, s.surveyed = max(s.level, g.FeatureLevel), append(s.surveyed, n)
+			s.surveyed = append(s.surveyed, n)
 		case n.Status != nil, n.HasRefused():
 			s.cutOff = append(s.cutOff, n.ID)
 		}

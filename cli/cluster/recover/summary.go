@@ -32,7 +32,6 @@ type batchOutcome struct {
 	signs       map[core.NodeID]string // of each lost node, for the first machine that has lost it
 	deletes     bool                   // a machine has survivors whose logs are not used
 	hasFewer    bool                   // a machine gets fewer replicas than it had
-	canGrow     bool                   // the feature level has directory.Group.Grows
 	isConfirmed bool
 }
 
@@ -40,7 +39,7 @@ type batchOutcome struct {
 func (b *batch) summarize(planned []*fleet.Machine) *batchOutcome {
 	r := &batchOutcome{
 		Pattern: b.Options.Pattern, Machines: len(planned), Left: []string{},
-		signs: map[core.NodeID]string{}, canGrow: b.seen.level >= core.LevelRegrowth,
+		signs: map[core.NodeID]string{},
 	}
 	plans := fnv.New32a()
 	for _, m := range slices.Backward(planned) {
@@ -103,11 +102,8 @@ func (r *batchOutcome) Text(w io.Writer) error {
 	if !r.isConfirmed && r.Machines > 0 {
 		r.describe(&b)
 	}
-	if r.hasFewer && r.canGrow {
+	if r.hasFewer {
 		b.WriteString("grow    machines get their other replicas back once there are enough nodes\n")
-	} else if r.hasFewer {
-		b.WriteString("grow    once there are enough nodes, raft-client cluster why has the commands " +
-			"that add the other replicas\n")
 	}
 	if len(r.Left) > 0 {
 		quote.Fprintf(&b, "left    not recovered: %s; the lines above have the reasons, and raft-client "+

@@ -152,9 +152,6 @@ func (o Options) Access(ctx context.Context, r access.Request, result any) (clie
 	}
 	defer s.Close()
 	reply, err := s.administer(ctx, core.RequestAccess, r)
-	if errors.Is(err, client.ErrInvalid) {
-		return reply, access.NotUpgraded()
-	}
 	if err == nil && result != nil {
 		if err := json.Unmarshal(reply.Value, result); err != nil {
 			return reply, fmt.Errorf("decode reply of %s: %w", reply.Endpoint, err)
@@ -167,9 +164,5 @@ func (o Options) Access(ctx context.Context, r access.Request, result any) (clie
 func (o Options) Identity(ctx context.Context) (who access.Identity, err error) {
 	r := access.Request{Check: new(access.Operation(access.Describe)), Current: true}
 	_, err = o.Access(ctx, r, &who)
-	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code != core.CodeUnauthenticated {
-		r.Current = false // the node may be of an earlier version
-		_, err = o.Access(ctx, r, &who)
-	}
 	return who, err
 }

@@ -1,7 +1,7 @@
 // Package export is the command that writes a collection as JSON lines or CSV.
 //
 // A node sends the rows from one frozen view, and the command writes them as they arrive: see
-// source.go. A file of --snapshot, and a node before 0.6, give a whole backup: see backup.go.
+// source.go. A file of --snapshot is a whole backup: see backup.go.
 // Package past gives the rows of an earlier moment as a node would send them.
 package export
 

@@ -181,11 +181,7 @@ func (f *Fleet) list(ctx context.Context) (*directory.Directory, error) {
 		return nil, err
 	}
 	d := new(directory.Directory)
-	err = ask(ctx, c, directory.Request{Verb: directory.List}, d)
-	if errors.Is(err, client.ErrInvalid) { // the node is of a release that has only one machine
-		return d, nil
-	}
-	return d, err
+	return d, ask(ctx, c, directory.Request{Verb: directory.List}, d)
 }
 
 // cluster returns a client for the directory.

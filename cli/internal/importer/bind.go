@@ -22,7 +22,6 @@ const (
 )
 
 // maxCall bounds an encoded call, in bytes. It leaves room in a request for the batch and the user.
-// Below feature level 3, the cluster takes only a third of that.
 const maxCall = 6<<20 - 16<<10
 
 // minExpiry is the least time at which a key of the key-value machine may expire, in milliseconds.
@@ -91,7 +90,7 @@ func newBinder(machine core.Description, commands []string, columns columns) (*b
 	if b.usual == nil {
 		b.usual, b.noUsual = findCommand(machine, defaultCommand)
 		if !slices.ContainsFunc(columns.ignored, isExpires) {
-			b.expiring, _ = findCommand(machine, expiringCommand) // earlier versions have none
+			b.expiring, _ = findCommand(machine, expiringCommand) // earlier versions of kv have none
 		}
 	}
 	if len(b.byMap) == 0 {

@@ -381,7 +381,7 @@ func (m machine) leader() string {
 const minShownEvents = 64 << 10
 
 // size returns the size, the limit if there is one, and the size of the events. Machines in Go
-// report none of them, and nor do earlier versions.
+// report none of them.
 func (m machine) size() string {
 	var events string
 	if m.EventBytes >= minShownEvents {

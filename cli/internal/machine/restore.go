@@ -175,7 +175,6 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 			return nil, err
 		}
 		warnOfKeys(o.Err, g.LostKeys)
-		warnOfTemplate(o.Err, g, m.Like)
 		if census, err := to.Survey(ctx); err == nil && census.Directory != nil { // it is restored anyway
 			warnOfScript(ctx, o, census, m, meta.Name, connect.HintSuffix(c, o.OfCluster()))
 		} else if err != nil && m.Like != "" {
@@ -196,7 +195,7 @@ func surveyFor(
 ) func() (core.History, *directory.Directory, error) {
 	return func() (h core.History, d *directory.Directory, err error) {
 		if d, err = to.Machines(ctx); err == nil {
-			h, _, err = historyOf(ctx, o)
+			h, err = historyOf(ctx, o)
 		}
 		if core.IsDenied(err) {
 			quote.Fprintf(o.Err, "warning: the backup was not compared with the cluster: %v\n", err)
@@ -224,15 +223,6 @@ func warnOfKeys(w io.Writer, lost int) {
 		quote.Fprintf(w, "warning: idempotency keys of the last hour that were not restored: %d. A "+
 			"command that is repeated with one of them is applied again. This cluster does not have "+
 			"their users, or access control is on in only one of the backup and the cluster\n", lost)
-	}
-}
-
-// warnOfTemplate reports a template that a cluster below core.LevelTenants has not recorded.
-func warnOfTemplate(w io.Writer, g *directory.Group, like string) {
-	if g.Like != like {
-		quote.Fprintf(w, "warning: the template %s of machine %s was not recorded, so the role "+
-			"provision cannot drop the machine; that needs raft-client cluster upgrade before the "+
-			"restore\n", like, g.Name)
 	}
 }
 

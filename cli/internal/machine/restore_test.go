@@ -5,21 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 )
-
-func TestRestoreWarnsOfATemplateThatWasNotRecorded(t *testing.T) {
-	for recorded, want := range map[string]string{
-		"t": "", "": "warning: the template t of machine m",
-	} {
-		var out strings.Builder
-		warnOfTemplate(&out, &directory.Group{Name: "m", Like: recorded}, "t")
-		if got, _, _ := strings.Cut(out.String(), " was not"); got != want {
-			t.Errorf("%q: got %q, want %q", recorded, got, want)
-		}
-	}
-}
 
 func TestRestoreWarnsOfALogThatIsAhead(t *testing.T) {
 	for ahead, want := range map[time.Duration]string{

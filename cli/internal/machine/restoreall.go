@@ -81,7 +81,7 @@ func (r restoredAll) Text(w io.Writer) error {
 func (r *restorer) run(
 	ctx context.Context, path string, at source.Request,
 ) (connect.Result, error) {
-	history, level, err := r.survey(ctx)
+	history, err := r.survey(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -93,9 +93,7 @@ func (r *restorer) run(
 	}
 	defer b.Close()
 	saved := b.Default.History
-	// A version that records no unrestored machines cannot have restored a backup of this level.
-	hasList := level >= core.LevelBackup9
-	r.hasAwaited = hasList && history.After == saved && b.Default.Index <= history.From
+	r.hasAwaited = history.After == saved && b.Default.Index <= history.From
 	r.source = b.Words
 	if r.isOriginal = history.ID == saved; !r.isOriginal && history.After != saved {
 		quote.Fprintf(r.Err, "warning: this cluster was not restored from that backup, so it lacks its "+
@@ -201,31 +199,28 @@ func (r *restorer) fail(ctx context.Context, name string, number int, err error)
 	return nil
 }
 
-// survey lists the machines of the cluster, and returns its history and its feature level.
-func (r *restorer) survey(ctx context.Context) (none core.History, _ core.FeatureLevel, _ error) {
+// survey lists the machines of the cluster, and returns its history.
+func (r *restorer) survey(ctx context.Context) (none core.History, _ error) {
 	d, err := r.to.Machines(ctx) // it waits for a leader, who begins the history
 	if err != nil {
-		return none, 0, err
+		return none, err
 	}
 	r.note(d)
 	return historyOf(ctx, r.Options)
 }
 
-// historyOf returns the history and the feature level of a cluster that has a leader.
-func historyOf(
-	ctx context.Context, o connect.Options,
-) (none core.History, _ core.FeatureLevel, _ error) {
+// historyOf returns the history of a cluster that has a leader.
+func historyOf(ctx context.Context, o connect.Options) (none core.History, _ error) {
 	s, err := o.OfCluster().Open()
 	if err != nil {
-		return none, 0, err
+		return none, err
 	}
 	defer s.Close()
 	status, err := s.Status(ctx)
 	if err != nil {
-		return none, 0, err
+		return none, err
 	}
-	g, _ := status.Group(core.DefaultGroup)
-	return *cmp.Or(status.History, new(core.History)), g.FeatureLevel, nil
+	return *cmp.Or(status.History, new(core.History)), nil
 }
 
 // note records the machines that exist.

@@ -83,8 +83,8 @@ func answerCommand(env connect.Env) *cli.Command {
 // ParseStatus parses the status with which an operator answers a call.
 func ParseStatus(text string) (int, error) {
 	status, err := strconv.Atoi(text)
-	wasFinal := status == 407 || status == 421 || status == 425 // before 0.5
-	if err != nil || !scripting.IsFinalStatus(status) && !wasFinal {
+	isByOperator := status == 407 || status == 421 || status == 425 // a node would send again
+	if err != nil || !scripting.IsFinalStatus(status) && !isByOperator {
 		return 0, exit.Usagef("STATUS must be 2xx, 303, 304, or 4xx other than 401, 403, 408, 409 and "+
 			"429, got %.20q", text)
 	}

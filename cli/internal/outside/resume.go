@@ -71,9 +71,7 @@ func (r *resumer) resume(
 		return false, errors.New("the node does not know the history of its cluster yet; try again")
 	}
 	paused := slices.IndexFunc(status.Services, func(s core.ServiceStatus) bool { return s.IsPaused })
-	g, _ := connect.GroupIn(status)
-	mayHaveOthers := o.OnMachine != "" || g.FeatureLevel >= core.LevelDirectory
-	if paused >= 0 && mayHaveOthers && !r.isForced {
+	if paused >= 0 && !r.isForced {
 		own, others, err := r.split(cmp.Or(o.OnMachine, core.DefaultMachine), *status.History)
 		// A state that names no history could send calls only in its first one.
 		sentIn := cmp.Or(status.Services[paused].PausedFrom, own.lineage[len(own.lineage)-1])
@@ -90,7 +88,7 @@ func (r *resumer) resume(
 	}
 	err = command(ctx, o, s, scripting.EncodeResumeCalls(status.History.ID), "")
 	f, ok := errors.AsType[*core.Failure](err)
-	if ok && f.Code == scripting.NoCall && o.OnMachine == "" && mayHaveOthers {
+	if ok && f.Code == scripting.NoCall && o.OnMachine == "" {
 		err = &core.Failure{Code: f.Code, Message: f.Message + " on machine " + core.DefaultMachine +
 			"; for other machines, add --on-machine NAME or --on-machine '*'"}
 	}

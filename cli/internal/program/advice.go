@@ -14,7 +14,7 @@ import (
 )
 
 // Advice returns a writer for text that may tell the user to run raft-client or raft-node, as JSON,
-// replicated texts and nodes of earlier versions do. It writes "tidelock" or "tidelock node"
+// replicated texts and the messages of nodes do. It writes "tidelock" or "tidelock node"
 // instead, unless this program is itself one of those links. A command must be within one Write.
 // MainWith applies it to s.Err, and Run to help. It is not for stored data.
 func (s Streams) Advice(w io.Writer) io.Writer {
@@ -126,4 +126,4 @@ func (a adviceWriter) IsTerminal() bool { return IsTerminal(a.w) }
 
 // StopGate follows each hint to stop a node that may be a healthy voter.
 const StopGate = "before the stop, wait for tidelock ready --safe; only with fewer than three " +
-	"voters, a machine with one replica or nodes of 0.7, wait for cluster status instead"
+	"voters or a machine with one replica, wait for cluster status instead"

@@ -41,13 +41,6 @@ type signature struct {
 	doc        []string // paragraphs
 }
 
-// pythonTimeout passes the option timeout only if it is given: the package of 0.6 lacks it.
-const pythonTimeout = `
-
-def _timeout(seconds: Optional[float]) -> Dict[str, Any]:
-    return {} if seconds is None else {"timeout": seconds}
-`
-
 // option is a keyword parameter of a method, and that of the client which gets it.
 type option struct{ name, target, annotation string }
 
@@ -93,11 +86,6 @@ func pythonOf(s definitions.Script) string {
 		}
 	}
 	helpers := py.converter.code(py)
-	if len(s.Functions) > 0 {
-		helpers += pythonTimeout
-		py.use("Any")
-		py.use("Dict")
-	}
 	imports := ""
 	if len(py.imports) > 0 {
 		names := slices.Sorted(maps.Keys(py.imports))
@@ -163,7 +151,7 @@ func (py *python) method(g signature, name, verb string, isAsync bool) string {
 	if verb != "follow" {
 		name := locals.take("timeout")
 		parameters = append(parameters, name+": "+py.generic("Optional", "float")+" = None")
-		args = append(args, "**_timeout("+name+")")
+		args = append(args, "timeout="+name)
 	}
 	head, await := "def ", ""
 	if isAsync && (verb == "call" || verb == "query") {

@@ -60,12 +60,10 @@ func (r replicas) present(after core.Index) (moment.Span, bool) {
 	}
 }
 
-// digestIn returns the digest in a status. It is zero if the replica doubts its own state, or is of
-// a version before 0.5, whose digest may be of another entry than its applied index.
+// digestIn returns the digest in a status. It is zero if the replica doubts its own state.
 func digestIn(s core.NodeStatus) moment.Digest {
 	g, _ := s.Group(core.DefaultGroup)
-	isOld := s.Files == nil && s.Memory == nil && g.Retained == nil
-	if isOld || g.AppliedIndex == 0 || g.Quarantined != nil || g.Replay != nil {
+	if g.AppliedIndex == 0 || g.Quarantined != nil || g.Replay != nil {
 		return moment.Digest{}
 	}
 	return moment.Digest{Index: g.AppliedIndex, Sum: g.Digest}

@@ -29,10 +29,6 @@ class Order(_Order, total=False):
 Status = Literal["open", "paid"]
 
 
-def _timeout(seconds: Optional[float]) -> Dict[str, Any]:
-    return {} if seconds is None else {"timeout": seconds}
-
-
 class ShopClient:
     """A shop with typed orders."""
 
@@ -58,7 +54,7 @@ class ShopClient:
             {"customer": customer, "lines": lines, "note": note},
             key=idempotency_key,
             wait=wait,
-            **_timeout(timeout),
+            timeout=timeout,
         )
         return result
 
@@ -77,7 +73,7 @@ class ShopClient:
             read=read,
             max_stale=max_stale,
             at_least=at_least,
-            **_timeout(timeout),
+            timeout=timeout,
         )
         return result
 
@@ -116,7 +112,7 @@ class AsyncShopClient:
             {"customer": customer, "lines": lines, "note": note},
             key=idempotency_key,
             wait=wait,
-            **_timeout(timeout),
+            timeout=timeout,
         )
         return result
 
@@ -135,7 +131,7 @@ class AsyncShopClient:
             read=read,
             max_stale=max_stale,
             at_least=at_least,
-            **_timeout(timeout),
+            timeout=timeout,
         )
         return result
 

@@ -74,7 +74,7 @@ with mock.patch.object(a.client, "call") as call:
     a.expire("t", timeout_=0)
     assert call.call_args[1]["timeout"] == 0
     a.expire("t")
-    assert "timeout" not in call.call_args[1]  # which the package of 0.6 would refuse
+    assert call.call_args[1]["timeout"] is None
 
 assert a.query_put_("r", read_="stale")["read"] == "r"
 with a.follow_put_("f") as results:
