@@ -6,15 +6,15 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// A report is the Data of a core.MsgReadIndexReply without a term, which all versions of the engine
-// ignore. Each version of the format only adds bytes at the end. Numbers are little endian.
+// A report is the Data of a core.MsgReadIndexReply without a term, which the engine ignores.
+// Each version of the format only adds bytes at the end. Numbers are little endian.
 //
-//	0   version  1 byte, 1 to 3
+//	0   version  1 byte, 2 or 3
 //	1   flags    1 byte, 1: isShort, 2: WritesTwice, 128: LacksInodes
 //	2   free     8 bytes
 //	10  size     8
 //	18  reserve  8
-//	26  used     8; version 1 ends here
+//	26  used     8
 //	34  limit    8
 //	42  used     8
 //	50  peak     8
@@ -30,8 +30,8 @@ import (
 //	    41  snapshot  8
 //	    49  size      8
 const (
-	diskEnd, memoryEnd, recordsBegin = 34, 66, 70
-	claimBytes, orderBytes           = 9, 57
+	memoryEnd, recordsBegin = 66, 70
+	claimBytes, orderBytes  = 9, 57
 
 	// MaxDiskBytes and MaxMemoryBytes bound all sizes, so that sums and products do not overflow.
 	MaxDiskBytes, MaxMemoryBytes = 1 << 60, 1 << 50
@@ -48,7 +48,8 @@ type contents struct {
 
 // IsReport reports whether a message is a report.
 func IsReport(m *core.Message) bool {
-	return m.Kind == core.MsgReadIndexReply && m.Term == 0 && len(m.Data) >= diskEnd && m.Data[0] >= 1
+	return m.Kind == core.MsgReadIndexReply && m.Term == 0 &&
+		len(m.Data) >= memoryEnd && m.Data[0] >= 2
 }
 
 func (c *contents) encode() []byte {
@@ -93,9 +94,6 @@ func decode(data []byte) (c contents) {
 	c.disk = Disk{
 		Free: onDisk(2), Size: onDisk(10), Reserve: onDisk(18), used: onDisk(26),
 		isShort: flags&1 != 0, WritesTwice: flags&2 != 0, LacksInodes: flags&128 != 0,
-	}
-	if version < 2 || len(data) < memoryEnd {
-		return c
 	}
 	c.memory = memory{inMemory(34), inMemory(42), inMemory(50), min(max(inMemory(58), 1), maxLeaders)}
 	if version < 3 || len(data) < recordsBegin {

@@ -20,13 +20,12 @@ const (
 )
 
 func TestEachVersionOfAReportExtendsTheOneBefore(t *testing.T) {
-	v1 := contents{disk: Disk{
+	disk := Disk{
 		Free: 1, Size: 2, Reserve: 3, used: 4, isShort: true, WritesTwice: true, LacksInodes: true,
-	}}
-	v2 := contents{disk: v1.disk, memory: memory{5, 6, 7, 8}}
-	v3 := contents{v1.disk, v2.memory, []claim{{9, true}}, []order{{1, true, 2, 3, 4, 5, 6, 7}}}
+	}
+	v2 := contents{disk: disk, memory: memory{5, 6, 7, 8}}
+	v3 := contents{disk, v2.memory, []claim{{9, true}}, []order{{1, true, 2, 3, 4, 5, 6, 7}}}
 	for golden, want := range map[string]contents{
-		"01" + goldenDisk:                               v1,
 		"02" + goldenDisk + goldenMemory:                v2,
 		"03" + goldenDisk + goldenMemory + goldenStalls: v3,
 	} {
@@ -34,7 +33,7 @@ func TestEachVersionOfAReportExtendsTheOneBefore(t *testing.T) {
 		if got := decode(data); !reflect.DeepEqual(got, want) {
 			t.Errorf("version %d: got %+v, want %+v", data[0], got, want)
 		}
-		if got := want.encode(); data[0] > 1 && !slices.Equal(got, data) {
+		if got := want.encode(); !slices.Equal(got, data) {
 			t.Errorf("got %x, want %s", got, golden)
 		}
 	}

@@ -47,8 +47,7 @@ type Guard struct {
 	stalled                  map[core.GroupID]core.NodeID
 }
 
-// node is what a Guard knows of a node in a round. A node that sends no reports has plenty of room,
-// or is of an earlier version.
+// node is what a Guard knows of a node in a round. A node that sends no reports has plenty of room.
 type node struct {
 	id     core.NodeID
 	isSelf bool

@@ -82,12 +82,15 @@ func (c *cluster) submit(s *step) {
 // judge asks the guard about a command, when and as a server does.
 func (r *replica) judge(cmd space.Command) verdict {
 	c, keeper := r.node.cluster, r.node.keeper
+	if r.isAfresh {
+		r.standing = nil
+	}
 	held, _ := r.standing.(*session.Bound)
 	if held == nil && !keeper.IsCounting() {
 		return verdict{text: "admitted"}
 	}
 	q := engine.Proposal{
-		Group: r.group, Level: levels[r.version], Kind: core.RequestCommand, Data: zeros[:cmd.Bytes],
+		Group: r.group, Kind: core.RequestCommand, Data: zeros[:cmd.Bytes],
 		Standing: r.standing,
 	}
 	v := keeper.Judge(cmd, &q, core.EntryCommand)

@@ -19,21 +19,17 @@ type replica struct {
 
 	voters, learners, joining, outgoing []core.NodeID
 	leader, term                        int64
-	version, kind, with, without, late  string
+	kind, with, without                 string
 
 	size, events, rows, idle, past, perEntry, holds int64
 	snapshot, log, keys, replies, refused, peak     int64
 	applied, unapplied, saved, known                int64
-	hasFailed, isWorking, isBraked                  bool
+	hasFailed, isWorking, isBraked, isAfresh        bool
 
 	command   command // the one that is being judged
 	standing  any
 	relief    engine.Relief
 	isWatched bool
-}
-
-var levels = map[string]core.FeatureLevel{
-	"0.4": core.FeatureLevel4, "0.5": core.FeatureLevel5, "0.6": core.FeatureLevel6,
 }
 
 func (c *cluster) setMachine(s *step) {
@@ -43,8 +39,8 @@ func (c *cluster) setMachine(s *step) {
 		n := c.nodes[id]
 		if n.replicas[g] == nil {
 			n.replicas[g] = &replica{
-				node: n, group: g, voters: []core.NodeID{1, 2, 3}, leader: 1, term: 1, version: "0.6",
-				kind: "lua", late: "0", rows: -1,
+				node: n, group: g, voters: []core.NodeID{1, 2, 3}, leader: 1, term: 1,
+				kind: "lua", rows: -1,
 			}
 		}
 		n.replicas[g].set(s)
@@ -62,13 +58,13 @@ func (r *replica) set(s *step) {
 	leader, term := r.leader, r.term
 	s.read(map[string]any{
 		"voters": &r.voters, "learners": &r.learners, "joining": &r.joining, "outgoing": &r.outgoing,
-		"leader": &r.leader, "term": &r.term, "version": &r.version, "kind": &r.kind, "with": &r.with,
-		"without": &r.without, "late": &r.late, "size": &r.size, "events": &r.events, "rows": &r.rows,
+		"leader": &r.leader, "term": &r.term, "kind": &r.kind, "with": &r.with,
+		"without": &r.without, "size": &r.size, "events": &r.events, "rows": &r.rows,
 		"idle": &r.idle, "past": &r.past, "per-entry": &r.perEntry, "holds": &r.holds,
 		"snapshot": &r.snapshot, "log": &r.log, "keys": &r.keys, "replies": &r.replies,
 		"refused": &r.refused, "peak": &r.peak, "applied": &r.applied, "unapplied": &r.unapplied,
 		"saved": &r.saved, "known": &r.known, "failed": &r.hasFailed, "working": &r.isWorking,
-		"braked": &r.isBraked,
+		"braked": &r.isBraked, "afresh": &r.isAfresh,
 	})
 	if r.leader != leader || r.term != term {
 		r.standing = nil
@@ -76,8 +72,8 @@ func (r *replica) set(s *step) {
 	all := session.ContractOf(r)
 	kinds := map[string]session.Contract{"lua": *all, "go": {Machine: r}, "closed": {}}
 	contract, ok := kinds[r.kind]
-	if !ok || levels[r.version] == 0 {
-		s.fail("unknown kind or version")
+	if !ok {
+		s.fail("unknown kind")
 	}
 	copyFields(&contract, all, r.with)
 	copyFields(&contract, new(session.Contract), r.without)
@@ -128,7 +124,7 @@ func (r *replica) use() engine.DiskUse {
 		Group: r.group, SnapshotBytes: r.snapshot, LogBytes: r.log, Leader: core.NodeID(r.leader),
 		Members: r.members(), Applied: core.Index(r.applied), Last: core.Index(r.last()),
 		HasFailed: r.hasFailed, KeyBytes: r.keys, ReplyBytes: r.replies,
-		SnapshotIndex: core.Index(r.saved), Level: levels[r.version], IsBraked: r.isBraked,
+		SnapshotIndex: core.Index(r.saved), IsBraked: r.isBraked,
 		Commit: core.Index(min(max(r.known, r.applied), r.last())),
 	}
 }
@@ -137,7 +133,6 @@ func (r *replica) status() core.GroupStatus {
 	s := core.GroupStatus{
 		Group: r.group, Role: "follower", Leader: core.NodeID(r.leader),
 		KnownIndex: core.Index(r.commit()), AppliedIndex: core.Index(r.applied),
-		FeatureLevel: levels[r.version],
 	}
 	members := r.members()
 	isMember := slices.ContainsFunc(members, func(m core.Member) bool { return m.ID == r.node.id })
@@ -177,14 +172,4 @@ func (r *replica) TakeRefusedGrowth() (n int64) {
 func (r *replica) TakePeak() (n int64) {
 	n, r.peak = r.peak, 0
 	return n
-}
-
-func (r *replica) NextTimer() (ms int64, ok bool) {
-	if r.late == "work" {
-		return 0, true
-	}
-	if r.late == "none" {
-		return 1, false
-	}
-	return r.node.cluster.Wall()/1e6 - new(step).number(r.late), true
 }

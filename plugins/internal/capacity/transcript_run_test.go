@@ -31,7 +31,8 @@ var rewrite = flag.Bool("rewrite", false, "write the output of transcripts into 
 //	  heartbeat=          the rounds between two heartbeats, which followers get unasked
 //	machine NAME        A replica on each node that runs, or on=NODES. "default" is that machine.
 //	  voters= leader=     1,2,3 and 1 at first; also learners=, joining=, outgoing=
-//	  version= term=      of the oldest member, 0.6 at first; the term of the leader
+//	  term=               the term of the leader
+//	  afresh=yes          each command is judged as the first of a term, so that its bound shows
 //	  kind=               lua, go or closed; with= and without= name fields of session.Contract
 //	  size= events=       its state, and its events
 //	  rows= idle= past=   memory of its rows (else size), of deleted rows, and of old versions
@@ -41,7 +42,7 @@ var rewrite = flag.Bool("rewrite", false, "write the output of transcripts into 
 //	  applied= unapplied= its newest applied entry, and how many follow it in the log
 //	  saved= known=       the index of its snapshot; the commit index, if the leader does not run
 //	  refused= peak=      told once: growth that a bound has refused; the most that a call took
-//	  working=yes late=   it converts rows; its timer is so many ms late, or "none", or "work"
+//	  working=yes         it converts rows
 //	  braked=yes          it has no memory to apply the next command
 //	drop NAME           The replicas are removed.
 //	save NAME SIZE      A snapshot is written, if it fits, and takes free space.

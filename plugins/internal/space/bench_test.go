@@ -34,7 +34,7 @@ func newLeader(b *testing.B, machines core.GroupID) (*Keeper, *session.Contract)
 	}
 	for g := range machines {
 		n.uses = append(n.uses, engine.DiskUse{
-			Group: g + 1, Leader: 1, Members: members, Level: core.LevelMajorityRoom,
+			Group: g + 1, Leader: 1, Members: members,
 		})
 	}
 	c := n.config
@@ -62,7 +62,7 @@ func BenchmarkRoundOf1000Machines(b *testing.B) {
 func BenchmarkJudge(b *testing.B) {
 	k, contract := newLeader(b, 1)
 	c := Command{Group: 1, Machine: contract, Data: make([]byte, 100), Bytes: 100}
-	q := engine.Proposal{Level: core.LevelStandingBounds}
+	var q engine.Proposal
 	b.ReportAllocs()
 	for i := 1; b.Loop(); i++ {
 		v := k.Judge(c, &q, core.EntryCommand)

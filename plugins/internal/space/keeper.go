@@ -176,7 +176,7 @@ func (k *Keeper) Judge(c Command, q *engine.Proposal, entry core.EntryKind) engi
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.guard.NoteSnapshots(k.config.Snapshots.left.Load())
-	return k.guard.Judge(&c, q, entry, k.config.Clock)
+	return k.guard.Judge(&c, q, entry)
 }
 
 // Allowance implements node.Config.Allowance; see capacity.Brake.
