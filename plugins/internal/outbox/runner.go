@@ -233,13 +233,14 @@ func (r *Runner) elapsed() time.Duration { return time.Since(r.began) }
 // Outbox implements Host.
 func (r *Runner) Outbox() (scripting.Outbox, bool) { return r.machine.Outbox() }
 
-// Leads implements Host.
+// Leads implements Host. Below core.ServedLevel, a leader could send calls but not commit their
+// answers, so it does not count as one.
 func (r *Runner) Leads() (core.Term, core.History) {
 	if r.group == nil {
 		r.group, r.askedAt = new(core.GroupStatus), time.Now()
 		*r.group, r.history = r.status()
 	}
-	if r.group.Role != "leader" {
+	if r.group.Role != "leader" || r.group.FeatureLevel < core.ServedLevel {
 		return 0, r.history
 	}
 	return r.group.Term, r.history

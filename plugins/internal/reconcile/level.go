@@ -23,6 +23,10 @@ func (r *Reconciler) followLevel() {
 	}
 }
 
+// isServed reports whether the cluster has committed core.ServedLevel. Until then, members may be
+// of releases that lack the present rules, so a node only tends its own replicas.
+func (r *Reconciler) isServed() bool { return r.level >= core.ServedLevel }
+
 // lags reports whether the replica of a group on this node is open, and below the cluster's level.
 func (r *Reconciler) lags(g *directory.Group) bool {
 	s, isOpen := r.statusOf(g.ID)

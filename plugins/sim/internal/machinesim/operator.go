@@ -111,9 +111,7 @@ func (p *process) drop(g *directory.Group) {
 		return
 	}
 	p.w.ledger(g.ID).isCondemned = true
-	s, _ := p.status(core.DefaultGroup)
-	isExact := s.FeatureLevel >= core.LevelExactDrops && !s.Upgrading
-	p.change(directory.Change{Op: directory.OpDrop, Group: g.ID, Exact: isExact})
+	p.change(directory.Change{Op: directory.OpDrop, Group: g.ID, Exact: true})
 }
 
 func (p *process) rebalance() {
