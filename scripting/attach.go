@@ -3,9 +3,7 @@ package scripting
 import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/language"
-	"github.com/tidelock-raft/tidelock/scripting/internal/language5"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
 // Values encodes and decodes the values of a lua.VM without a Machine, such as one that runs tests.
@@ -24,12 +22,3 @@ func CompileLua(src Source) (*lua.Program, error) {
 	}
 	return p.(language.Program).Program, nil
 }
-
-// ExtendedGlobals are the names that Extend defines.
-var ExtendedGlobals = []string{"fail", "json", "msgpack"}
-
-// Codec is Values for a sandbox.VM.
-type Codec = language5.Codec
-
-// Extend is Attach for a sandbox.VM.
-func Extend(vm *sandbox.VM) *Codec { return language5.Extend(vm) }

@@ -80,8 +80,3 @@ func TrialOfWebhooks(command []byte) (query []byte, from [sha256.Size]byte) {
 	}
 	return query, from
 }
-
-// HasPublicCommands calls Machine.HasPublicCommands.
-//
-// Deprecated: use the method.
-func HasPublicCommands(m *Machine) bool { return m.HasPublicCommands() }

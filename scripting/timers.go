@@ -76,11 +76,6 @@ func (m *Machine) NextUnscheduled() (ms int64, ok bool) {
 	return next, next != effects.Never
 }
 
-// NextUnscheduled calls Machine.NextUnscheduled.
-//
-// Deprecated: use the method.
-func NextUnscheduled(m *Machine) (ms int64, ok bool) { return m.NextUnscheduled() }
-
 // The codes of failures of the commands of EncodeRetryTimer and EncodeDropTimer.
 const (
 	NoTimer     = deferred.NoTimer     // there is no such timer, or not in the right state

@@ -50,6 +50,3 @@ func (vm *VM) stringMeta() *Table {
 	t.frozen = !vm.loading
 	return t
 }
-
-// IsGlobal reports whether every script has a global variable of this name.
-func IsGlobal(name string) bool { return baseLibrary[name] != nil || libraries[name] != nil }

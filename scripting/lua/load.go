@@ -1,7 +1,6 @@
 package lua
 
 import (
-	"errors"
 	"strings"
 )
 
@@ -167,10 +166,4 @@ func require(f *Frame, args []Value) []Value {
 	}
 	vm.required[name] = v
 	return f.Give(v)
-}
-
-// IsLimit reports whether a call has ended because it used up its limits.
-func IsLimit(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Limit
 }

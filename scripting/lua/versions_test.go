@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"errors"
 	"math"
 	"math/rand/v2"
 	"strings"
@@ -62,7 +63,8 @@ func TestStackCountsAsMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = RulesOf(7).New(Limits{Steps: 1e7, Bytes: 1 << 20}).Load(p)
-		if !IsLimit(err) || !strings.Contains(err.Error(), "more than 1 MiB of memory") {
+		if e, ok := errors.AsType[*Error](err); !ok || !e.Limit ||
+			!strings.Contains(err.Error(), "more than 1 MiB of memory") {
 			t.Errorf("%.60s: got %v, want the limit of memory", source, err)
 		}
 	}

@@ -43,29 +43,28 @@ func TestKVNeverChanges(t *testing.T) {
 	}
 }
 
-// TestBuiltInsRunInEachLanguage: a node finds a script to install beside nodes of earlier versions,
-// and does not take that one for a stranger.
-func TestBuiltInsRunInEachLanguage(t *testing.T) {
-	for name, oldest := range map[string]uint32{"kv": 5, "redis": 6} {
-		src, err := ReadSource(name)
-		if err != nil {
-			t.Fatal(err)
+// TestEarlierKVIsNoStranger: a node knows the versions that earlier releases have installed.
+func TestEarlierKVIsNoStranger(t *testing.T) {
+	src, err := ReadSource("kv")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := NewEmpty(src, Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, earlier := range []Source{Default(), KV()} {
+		hash := sha256.Sum256(earlier.Text)
+		if next, _ := Successor(hash); !m.IsLocal(hash) || !bytes.Equal(next.Text, src.Text) {
+			t.Errorf("text %d is not known as kv", i)
 		}
-		m, err := NewEmpty(src, Config{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for language := oldest; language <= NewestLanguage; language++ {
-			runs, _ := machineIn(t, m.LocalIn(language), language).Running()
-			next, isEarlier := Successor(runs.Hash)
-			if !m.IsLocal(runs.Hash) || isEarlier && !bytes.Equal(next.Text, src.Text) ||
-				isEarlier == (runs.Hash == sha256.Sum256(src.Text)) {
-				t.Errorf("language %d installs %v, which is not known as %s", language, runs, name)
-			}
-		}
-		if m.IsLocal(sha256.Sum256(nil)) {
-			t.Errorf("%s takes any script for its own", name)
-		}
+	}
+	newest := sha256.Sum256(src.Text)
+	if _, isEarlier := Successor(newest); isEarlier || !m.IsLocal(newest) {
+		t.Error("the newest version has a successor, or is not known as kv")
+	}
+	if m.IsLocal(sha256.Sum256(nil)) {
+		t.Error("kv takes any script for its own")
 	}
 }
 

@@ -114,7 +114,7 @@ func TestPlanIsAdmittedAsAPush(t *testing.T) {
 			t.Errorf("got %v and %q, want %v and %q", action, note, ofPush, want)
 		}
 		if m.Admit(data) != nil || m.AdmitAt(core.FeatureLevel8, data) != nil ||
-			m.AdmitAt(core.FeatureLevel7, data) == nil || m.AdmitBesideEarlier(data) == nil {
+			m.AdmitAt(core.FeatureLevel7, data) == nil {
 			t.Errorf("%s is not admitted at feature level 8 alone", want)
 		}
 	}

@@ -97,8 +97,8 @@ func TestRehearsalOfUpgrade(t *testing.T) {
 	}
 }
 
-// TestAdmitBesideEarlier keeps scripts out of the log that would stop nodes of earlier versions.
-func TestAdmitBesideEarlier(t *testing.T) {
+// TestAdmitAt keeps scripts out of the log that would stop nodes of earlier versions.
+func TestAdmitAt(t *testing.T) {
 	m, src := newMachine(t, Default()), Default()
 	hash := sha256.Sum256(src.Text)
 	for _, c := range []struct {
@@ -117,7 +117,7 @@ func TestAdmitBesideEarlier(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f := m.AdmitBesideEarlier(data)
+		f := m.AdmitAt(core.FeatureLevel1, data)
 		if (f != nil) != c.refused || f != nil && !strings.Contains(f.Message, "cluster upgrade") {
 			t.Errorf("%s: got %v", c.name, f)
 		}
@@ -130,13 +130,13 @@ func TestAdmitBesideEarlier(t *testing.T) {
 // TestLanguage7NeedsFeatureLevel3: nodes of the second release are at level 2, and would stop.
 func TestLanguage7NeedsFeatureLevel3(t *testing.T) {
 	m, src := newMachine(t, Default()), Default()
-	for level, newest := range map[core.FeatureLevel]uint32{0: 6, 2: 6, 3: 7} {
-		if got := LanguageOf(core.GroupStatus{Placed: true, FeatureLevel: level}); got != newest {
+	for level, newest := range map[core.FeatureLevel]uint32{2: 6, 3: 7} {
+		if got := LanguageOf(core.GroupStatus{FeatureLevel: level}); got != newest {
 			t.Errorf("level %d: got language %d, want %d", level, got, newest)
 		}
 		for language := uint32(6); language <= 7; language++ {
 			data, err := EncodePushIn(src, [sha256.Size]byte{}, language)
-			f := m.AdmitAt(max(level, core.FeatureLevel2), must(t, data, err))
+			f := m.AdmitAt(level, must(t, data, err))
 			if (f != nil) != (language > newest) {
 				t.Errorf("level %d, language %d: got %v", level, language, f)
 			}

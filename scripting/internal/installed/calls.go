@@ -26,7 +26,7 @@ func (i *Script) Bind(
 	case !ok:
 		c.Arguments = nil // the script says that it has no such function
 	case kind == script.Query && i.types != nil: // comments have no effect on commands
-		c.ReadTextsIn(i.Language, f)
+		c.ReadTexts(i.Language, f)
 	}
 	plain, err := c.Bind(f.Parameters)
 	if err != nil {

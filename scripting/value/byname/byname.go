@@ -134,11 +134,8 @@ func (c Call) find(name string) *Argument {
 }
 
 // ReadTexts replaces each text by the value of its JSON, if f would refuse the text for its type.
-// It is for scripts that have their types checked.
-func (c Call) ReadTexts(f core.Function) { c.ReadTextsIn(0, f) }
-
-// ReadTextsIn is ReadTexts for a script in a version of the language; see jsonvalue.For.
-func (c Call) ReadTextsIn(language uint32, f core.Function) {
+// It is for scripts that have their types checked. For language, see jsonvalue.For.
+func (c Call) ReadTexts(language uint32, f core.Function) {
 	for i, name := range f.Parameters {
 		a := c.find(name)
 		if a == nil || !a.IsText || valuetype.OrAny(f.Annotation(i).Type).Accepts(a.Value) {

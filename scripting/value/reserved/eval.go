@@ -30,7 +30,7 @@ func EncodeEval(source string) ([]byte, error) {
 func EvalIn(answer []byte, err error) (lines []string, result []byte, _ error) {
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == "unknown_query" {
 		return nil, nil, &core.Failure{Code: f.Code, Message: "eval needs a machine that runs a " +
-			"script, on nodes of release 0.6 or later: " + f.Message}
+			"script: " + f.Message}
 	}
 	if err != nil {
 		return nil, nil, err

@@ -8,7 +8,7 @@ import "strings"
 const (
 	// NoteFirstScript begins the warning that a script replaces that of a machine without rows.
 	NoteFirstScript = "the machine has stored no row"
-	// NoteOldExport begins the note that earlier clients can no longer export the machine.
+	// NoteOldExport begins a note about earlier clients, which only nodes of version 0.9 send.
 	NoteOldExport = "raft-client export of"
 	// NoteMigrated is in the note that a migrate would run on data that is migrated already.
 	NoteMigrated = "was rolled back, and the data has stayed migrated"

@@ -34,7 +34,7 @@ func ReportIn(result []byte, err error) ([]byte, error) {
 	f, ok := errors.AsType[*core.Failure](err)
 	if ok && f.Code == "unknown_query" && !NeedsScript(err) {
 		return nil, &core.Failure{Code: f.Code, Message: "the node that has answered keeps no " +
-			"statistics of functions: that takes a Lua machine, and a version after 0.3 on the node"}
+			"statistics of functions: that takes a Lua machine"}
 	}
 	if err != nil {
 		return nil, err

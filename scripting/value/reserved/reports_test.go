@@ -11,7 +11,7 @@ func TestReportInExplainsANodeOfAnEarlierVersion(t *testing.T) {
 	refusal := &core.Failure{Code: "unknown_query", Message: "shop has no '@stats'"}
 	_, err := reserved.ReportIn(nil, refusal)
 	want := "unknown_query: the node that has answered keeps no statistics of functions: that takes " +
-		"a Lua machine, and a version after 0.3 on the node"
+		"a Lua machine"
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}

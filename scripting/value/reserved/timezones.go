@@ -8,5 +8,5 @@ package reserved
 // The query @timezones answers {release, index, zones, frozen}: the entry that brought the release,
 // or 0; the number of zones; and the release with which the script computes instead, if it does.
 // With the argument true, and unless index is 0, the answer also has update: the command that gives
-// these rules to a new machine. Nodes of version 0.7 refuse that argument.
+// these rules to a new machine.
 const TimeZones = "@timezones"
