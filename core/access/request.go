@@ -28,7 +28,7 @@ type Identity struct {
 	// earlier sessions and idempotency keys no longer count.
 	Born core.Index `json:"born,omitempty"`
 	// ClaimNames has the claims in which two tokens must be equal to stand for the same end user
-	// with the same ctx.claims(). Nodes before 0.8 leave it empty.
+	// with the same ctx.claims().
 	ClaimNames []string `json:"claim_names,omitempty"`
 }
 

@@ -53,7 +53,7 @@ const (
 	// CodeOutdated: the policy has changed since the request was checked, and the node must check
 	// it again. No script can use this code.
 	CodeOutdated = "access-changed"
-	// CodeNotUpgraded: the group can have nodes that do not support stamps. Only leaders return it.
+	// CodeNotUpgraded: the request needs a higher feature level than the cluster has.
 	CodeNotUpgraded = "not_upgraded"
 )
 

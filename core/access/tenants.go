@@ -91,15 +91,6 @@ func (g Grant) resolve(machine string, claims Claims) (Grant, bool) {
 		slices.Contains(claims[claim], value)
 }
 
-// NeedsTenants reports whether a grant has the role Provision or a claim, so that the change needs
-// core.LevelTenants.
-func (c *Change) NeedsTenants() bool {
-	return slices.ContainsFunc(c.Grants, func(g Grant) bool {
-		_, claim, _ := g.Claim()
-		return claim != "" || g.Role == Provision
-	})
-}
-
 // checkClaim is checkMachine for a Machine with a brace.
 func (g Grant) checkClaim() error {
 	prefix, claim, suffix := g.Claim()

@@ -53,7 +53,7 @@ type Directory struct {
 	// History.From is the last entry of the state that the restore has chosen; zero: the newest.
 	// Replicas has only its length. If a restore knew only the name, History is zero.
 	//
-	// Machines adds these groups to the ready ones. A node before 0.8 lists them as Dropped in Groups.
+	// Machines adds these groups to the ready ones.
 	Unrestored []*Group `json:"unrestored,omitempty"`
 	// RestoredTo is the time that an offline restore was asked for, in Unix ns, while machines are
 	// unrestored; zero: none. It is not part of the state: the node that answers a client adds it.

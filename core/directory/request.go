@@ -13,8 +13,7 @@ type Verb string
 // wait for replicas: after the others, a client asks for List until the outcome appears.
 const (
 	// List returns the Directory, without the scripts. It reflects all changes that were acknowledged
-	// before, unless Stale is set. With Name it returns Directory.Only; versions before 0.7 ignore
-	// that.
+	// before, unless Stale is set. With Name it returns Directory.Only.
 	List Verb = "list"
 	// Survey returns a Census. It needs no leader. With Stale, it covers only the node that is asked.
 	// With CallsOf, it has only the replicas of these groups, with Replica.Calls, and no Directory.
@@ -86,11 +85,10 @@ type Request struct {
 	Ancestors []core.HistoryID `json:"ancestors,omitempty"`
 
 	// ResetTime makes Restore set the time of the log back to the time of the backup, if it is ahead.
-	// Nodes before 0.8 refuse it, and Unrestored, as unknown fields.
 	ResetTime  bool `json:"reset_time,omitempty"`
 	Unrestored bool `json:"unrestored,omitempty"` // see Drop
 
-	CallsOf []core.GroupID `json:"calls_of,omitempty"` // see Survey; nodes before 0.8 refuse it
+	CallsOf []core.GroupID `json:"calls_of,omitempty"` // see Survey
 
 	MaxSize *int64 `json:"max_size,omitempty"` // bytes, see CheckMaxSize; nil: unchanged
 
@@ -208,12 +206,11 @@ type Replica struct {
 
 	HasPublicCommands bool `json:"has_public_commands,omitempty"`
 
-	// ScriptAgeMS is how long the replica has run its script since the node started. Versions before
-	// 0.7 report none.
+	// ScriptAgeMS is how long the replica has run its script since the node started.
 	ScriptAgeMS int64 `json:"script_age_ms,omitempty"`
 
 	// PreviousVersion is that of the script that a rollback returns to. UpgradedFrom is its version
-	// of the language, if nothing else differs. Zero: none, or the node is of a version before 0.8.
+	// of the language, if nothing else differs. Zero: none.
 	PreviousVersion int    `json:"previous_version,omitempty"`
 	UpgradedFrom    uint32 `json:"upgraded_from,omitempty"`
 

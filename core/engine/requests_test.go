@@ -462,14 +462,14 @@ func TestAbandonAnswersEverything(t *testing.T) {
 	}
 }
 
-// TestLeaderKeepsOutWhatIsNotAdmitted: Admit applies to requests of the leader's clients and to
+// TestLeaderKeepsOutWhatIsNotAdmitted: Judge applies to requests of the leader's clients and to
 // forwarded ones.
 func TestLeaderKeepsOutWhatIsNotAdmitted(t *testing.T) {
-	p := newPool(t, Config{Admit: func(kind core.RequestKind, data []byte) *core.Failure {
-		if kind == core.RequestCommand && len(data) != 3 {
-			return nil
+	p := newPool(t, Config{Judge: func(q Proposal) Verdict {
+		if q.Kind == core.RequestCommand && len(q.Data) != 3 {
+			return Verdict{}
 		}
-		return &core.Failure{Code: "bad", Message: "no"}
+		return Verdict{Refusal: &core.Failure{Code: "bad", Message: "no"}}
 	}}, 1, 2, 3)
 	leader := p.lead()
 	for _, d := range p.desks {

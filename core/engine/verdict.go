@@ -2,12 +2,8 @@ package engine
 
 import "github.com/tidelock-raft/tidelock/core"
 
-// CodeBusy is the code with which a function such as Config.AdmitFor asks for core.ErrBusy.
+// CodeBusy is the code of a failure that VerdictOf turns into Verdict.IsBusy.
 const CodeBusy = "@busy"
-
-// CodePrefix is the code with which such a function admits a command, with the message of the
-// failure as its Verdict.Prefix.
-const CodePrefix = "@prefix"
 
 // prefixRoom is the length of a prefix that fits before the largest command: an entry may have
 // 1 KiB more than that.
@@ -39,12 +35,9 @@ type Verdict struct {
 	Standing any
 }
 
-// VerdictOf converts the result of a function such as Config.AdmitFor, which may be nil.
+// VerdictOf returns the verdict that refuses a request with f. A nil f admits it.
 func VerdictOf(f *core.Failure) Verdict {
-	switch {
-	case f != nil && f.Code == CodePrefix:
-		return Verdict{Prefix: append([]byte{}, f.Message...)}
-	case f != nil && f.Code == CodeBusy:
+	if f != nil && f.Code == CodeBusy {
 		return Verdict{IsBusy: true}
 	}
 	return Verdict{Refusal: f}
@@ -59,31 +52,13 @@ type standing struct {
 // verdictOn returns what becomes of a request.
 func (g *group) verdictOn(kind core.RequestKind, data []byte) Verdict {
 	if g.config.Judge == nil {
-		return VerdictOf(g.refusal(kind, data))
+		return Verdict{}
 	}
 	p := Proposal{Group: g.id, Level: g.level(), Kind: kind, Data: data, Term: g.raft.Term()}
 	if g.standing.term == p.Term {
 		p.Standing = g.standing.value
 	}
 	return g.config.Judge(p)
-}
-
-// refusal asks the function of the Config that replaces the others, if there is no Judge.
-func (g *group) refusal(kind core.RequestKind, data []byte) *core.Failure {
-	if g.config.AdmitFor != nil {
-		return g.config.AdmitFor(g.id, g.level(), kind, data)
-	}
-	if g.config.AdmitAt != nil {
-		return g.config.AdmitAt(g.level(), kind, data)
-	}
-	admit := g.config.Admit
-	if g.config.AdmitBesideEarlier != nil && !g.members().Placed {
-		admit = g.config.AdmitBesideEarlier
-	}
-	if admit == nil {
-		return nil
-	}
-	return admit(kind, data)
 }
 
 // proposeStanding proposes a command with a standing prefix at once, after the commands before it.

@@ -10,12 +10,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core/raft"
 )
 
-func TestVerdictOfReadsTheCodesOfAdmitFor(t *testing.T) {
+func TestVerdictOfReadsCodeBusy(t *testing.T) {
 	bad := &core.Failure{Code: "bad"}
 	for f, want := range map[*core.Failure]Verdict{
 		nil: {}, bad: {Refusal: bad}, {Code: CodeBusy}: {IsBusy: true},
-		{Code: CodePrefix, Message: "ab"}: {Prefix: []byte("ab")},
-		{Code: CodePrefix}:                {Prefix: []byte{}},
 	} {
 		if got := VerdictOf(f); !reflect.DeepEqual(got, want) {
 			t.Errorf("%v: got %+v, want %+v", f, got, want)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/engine"
 )
 
 // A refusal would tell the client that its command was not executed.
@@ -12,13 +13,11 @@ func TestFullDiskDoesNotRefuseARepetition(t *testing.T) {
 	var isFull atomic.Bool
 	n := startNodes(t, 1, func(c *Config) {
 		c.Engine.Disk = 1
-		c.Engine.AdmitFor = func(
-			core.GroupID, core.FeatureLevel, core.RequestKind, []byte,
-		) *core.Failure {
+		c.Engine.Judge = func(engine.Proposal) engine.Verdict {
 			if isFull.Load() {
-				return &core.Failure{Code: core.CodeDiskFull}
+				return engine.Verdict{Refusal: &core.Failure{Code: core.CodeDiskFull}}
 			}
-			return nil
+			return engine.Verdict{}
 		}
 	})[0]
 	send := func(key string) core.Result {

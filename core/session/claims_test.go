@@ -136,12 +136,6 @@ func TestSnapshotWithClaimsKeepsItsFormat(t *testing.T) {
 			t.Errorf("a snapshot cut at %d was restored", n)
 		}
 	}
-	older := written(t, m, func(s core.Snapshot) core.Snapshot {
-		return s.(*snapshot).WithoutClaims()
-	})
-	if string(older) != goldenWithoutClaims {
-		t.Errorf("for earlier versions: got %q, want %q", older, goldenWithoutClaims)
-	}
 }
 
 func TestDigestsCoverTheClaims(t *testing.T) {

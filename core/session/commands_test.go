@@ -100,21 +100,11 @@ func TestOlderVersionAgreesUntilItLacksACommand(t *testing.T) {
 
 func TestSnapshotWithCommandsKeepsItsFormat(t *testing.T) {
 	w, m := new(writer), Wrap(new(listed))
-	without := body(t, m)
 	apply(t, m, w.enable(1, "a", map[string][]core.NodeID{"b": {2}}))
 	want := `{"number":1,"machine":"bank","enabled":["a"],"waiting":{"b":[2]}}` + "\x00"
 	got := string(body(t, m))
 	if !strings.HasPrefix(got, "TLOCKSE7") || !strings.HasSuffix(got, want) {
 		t.Errorf("got %q, want TLOCKSE7 … %q", got, want)
-	}
-	s, err := m.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var older bytes.Buffer
-	if _, err := s.(*snapshot).WithoutCommands().WriteTo(&older); err != nil ||
-		!bytes.Equal(older.Bytes(), without) {
-		t.Errorf("for earlier versions: got %q, %v; want %q", &older, err, without)
 	}
 	m.stand(&Bound{Bytes: 7, Refusal: core.Failure{Code: "full"}}, 1)
 	restored(t, m, new(listed))

@@ -29,7 +29,7 @@ const (
 	CodeKeyReused = "key_reused"
 	// CodeKeysFull: MaxKeys or MaxKeysBytes is reached, or the user's share; see core.RetryAfter.
 	CodeKeysFull = "keys_full"
-	// CodeNoKeys: the group can have nodes that do not support keys. Only leaders return it.
+	// CodeNoKeys: the group is below feature level 2. Only leaders of version 0.9 return it.
 	CodeNoKeys = "no_keys"
 )
 

@@ -223,7 +223,7 @@ func TestKeeperDoesNotKnowAKeyThatTheNextEntryExpires(t *testing.T) {
 	first := w.keyed("k", "a")
 	apply(t, m, first)
 	for age, want := range map[int64]bool{0: true, KeyTime - 60e9: true, KeyTime: false} {
-		if got := k.KnowsAt(m, core.RequestKeyed, first.Data, first.Time+age); got != want {
+		if got := k.Knows(m, core.RequestKeyed, first.Data, first.Time+age); got != want {
 			t.Errorf("after %d s: got %v, want %v", age/1e9, got, want)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -273,7 +272,7 @@ func (y *tenants) randomEntry(r *rand.Rand) core.Entry {
 // lead adds a key as a leader does.
 func (y *tenants) lead(k *Keeper, user, key string, size int) *core.Failure {
 	e := y.keyed(user, key, size)
-	if f := k.Admit(y.Machine, y.level, core.RequestStamped, e.Data, y); f != nil {
+	if f := k.Admit(y.Machine, core.RequestStamped, e.Data, y); f != nil {
 		return f
 	}
 	defer k.Note(y.Machine)
@@ -293,59 +292,49 @@ func (y *tenants) relieve(k *Keeper) {
 
 func TestLeaderKeepsTheReserveOfKeys(t *testing.T) {
 	const size, most = 10_000, 320 << 10
-	for name, levels := range map[string][]core.FeatureLevel{
-		"below the level":  {core.LevelShares - 1},
-		"of many machines": slices.Repeat([]core.FeatureLevel{core.LevelShares}, 4),
-	} {
-		k, all, refusal := NewKeeper(most), []*tenants{}, new(core.Failure)
-		for _, level := range levels {
-			y := newTenants(t, level, 1024)
-			all, refusal = append(all, y), nil
-			for i := 0; refusal == nil; i++ {
-				refusal = y.lead(k, "app:bob", fmt.Sprint(i), size)
-			}
+	k, all, refusal := NewKeeper(most), []*tenants{}, new(core.Failure)
+	for range 4 {
+		y := newTenants(t, core.ServedLevel, 1024)
+		all, refusal = append(all, y), nil
+		for i := 0; refusal == nil; i++ {
+			refusal = y.lead(k, "app:bob", fmt.Sprint(i), size)
 		}
-		y := all[len(all)-1]
-		if keys, _ := k.Bytes(); keys > most || y.lead(k, "ann", "k", 100) != nil ||
-			all[0].lead(k, "app:bob", "0", size) != nil {
-			t.Errorf("%s: with %d bytes, another user or a known key is refused", name, keys)
-		}
-		wait := core.RetryAfter(refusal)
-		for _, each := range all {
-			each.now += int64(wait)
-			each.relieve(k)
-		}
-		f := y.lead(k, "app:bob", "later", size)
-		if keys, _ := k.Bytes(); f != nil || keys > most/2 {
-			t.Errorf("%s: got %v with %d bytes after %v", name, f, keys, wait)
-		}
+	}
+	y := all[len(all)-1]
+	if keys, _ := k.Bytes(); keys > most || y.lead(k, "ann", "k", 100) != nil ||
+		all[0].lead(k, "app:bob", "0", size) != nil {
+		t.Errorf("with %d bytes, another user or a known key is refused", keys)
+	}
+	wait := core.RetryAfter(refusal)
+	for _, each := range all {
+		each.now += int64(wait)
+		each.relieve(k)
+	}
+	f := y.lead(k, "app:bob", "later", size)
+	if keys, _ := k.Bytes(); f != nil || keys > most/2 {
+		t.Errorf("got %v with %d bytes after %v", f, keys, wait)
 	}
 }
 
 func TestLeaderClosesTheSessionsOfWhoeverHoldsMost(t *testing.T) {
-	const most = 320 << 10
-	for _, c := range []struct {
-		level          core.FeatureLevel
-		machines, size int
-	}{{core.LevelShares - 1, 1, 0}, {core.LevelShares - 1, 1, 9000}, {core.LevelShares, 4, 9000}} {
-		k, all := NewKeeper(most), []*tenants{}
-		for range c.machines {
-			all = append(all, newTenants(t, c.level, 1024))
-			all[len(all)-1].abandon("ann", 10)
-		}
-		for i := range 400 {
-			all[i%len(all)].abandon("app:bob", c.size)
-			for _, y := range all {
-				y.relieve(k)
-			}
-			if _, replies := k.Bytes(); replies > most {
-				t.Fatalf("%+v: got %d bytes", c, replies)
-			}
-		}
+	const size, most = 9000, 320 << 10
+	k, all := NewKeeper(most), []*tenants{}
+	for range 4 {
+		all = append(all, newTenants(t, core.ServedLevel, 1024))
+		all[len(all)-1].abandon("ann", 10)
+	}
+	for i := range 400 {
+		all[i%len(all)].abandon("app:bob", size)
 		for _, y := range all {
-			if y.table.oldest.user != "ann" {
-				t.Errorf("%+v: the session of ann is gone", c)
-			}
+			y.relieve(k)
+		}
+		if _, replies := k.Bytes(); replies > most {
+			t.Fatalf("got %d bytes", replies)
+		}
+	}
+	for _, y := range all {
+		if y.table.oldest.user != "ann" {
+			t.Error("the session of ann is gone")
 		}
 	}
 }

@@ -22,25 +22,6 @@ func atLevel(level core.FeatureLevel, inner core.StateMachine) *Machine {
 	return m
 }
 
-// written returns the bytes of a snapshot of m, which change has changed.
-func written(t *testing.T, m *Machine, change func(core.Snapshot) core.Snapshot) []byte {
-	t.Helper()
-	s, err := m.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Release()
-	var buf bytes.Buffer
-	if _, err := change(s).WriteTo(&buf); err != nil {
-		t.Fatal(err)
-	}
-	return buf.Bytes()
-}
-
-func whole(s core.Snapshot) core.Snapshot { return s }
-
-func unbounded(s core.Snapshot) core.Snapshot { return s.(*snapshot).WithoutBound() }
-
 func TestStandingBoundHoldsUntilTheNextOneOrTheEndOfItsTerm(t *testing.T) {
 	w, other := &writer{}, Bound{Refusal: core.Failure{Code: "other"}}
 	entries := []core.Entry{
@@ -62,7 +43,7 @@ func TestStandingBoundHoldsUntilTheNextOneOrTheEndOfItsTerm(t *testing.T) {
 			got = append(got, apply(t, m, batch...)...)
 			next := atLevel(core.LevelStandingBounds, &boundTape{})
 			apply(t, next, setting(&other, (&writer{}).plain("x"))) // a restore replaces that
-			if err := next.Restore(bytes.NewReader(written(t, m, whole))); err != nil {
+			if err := next.Restore(bytes.NewReader(body(t, m))); err != nil {
 				t.Fatal(err)
 			}
 			if next.Digest() != m.Digest() {
@@ -89,7 +70,7 @@ func TestStandingBoundKeepsItsFormats(t *testing.T) {
 	m, plain := atLevel(core.LevelStandingBounds, &boundTape{}), Wrap(&boundTape{})
 	apply(t, m, e)
 	apply(t, plain, (&writer{}).plain("x"))
-	data := written(t, m, whole)
+	data := body(t, m)
 	end, _ := hex.DecodeString("01" + "12" + limits + "303a780a")
 	if !bytes.HasPrefix(data, []byte("TLOCKSE5")) || !bytes.HasSuffix(data, end) {
 		t.Errorf("got the snapshot %x, want TLOCKSE5 and the end %x", data, end)
@@ -98,9 +79,6 @@ func TestStandingBoundKeepsItsFormats(t *testing.T) {
 	want := core.NamedDigest{Name: "@bound", Digest: 0x7e7ab2162e4f794}
 	if got := parts[len(parts)-1]; got != want || m.Digest() != plain.Digest()^want.Digest {
 		t.Errorf("got the digest %x with the part %#v, want %#v", m.Digest(), got, want)
-	}
-	if got, want := written(t, m, unbounded), written(t, plain, whole); !bytes.Equal(got, want) {
-		t.Errorf("without the bound: got %q, want %q", got, want)
 	}
 	data[len(data)-len(end)+1]--
 	if err := m.Restore(bytes.NewReader(data)); !errors.Is(err, core.ErrCorrupt) {

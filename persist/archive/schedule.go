@@ -81,7 +81,7 @@ type Scheduler struct {
 	log      *slog.Logger
 	report   *report
 
-	*listing // a pointer, because released programs may compare a Scheduler
+	listing
 
 	ready    time.Time // since when the node has known a leader; zero: it knows none
 	observed time.Time // when it last looked for backups without being ready
@@ -109,7 +109,7 @@ type listing struct {
 // NewScheduler returns the scheduler for a valid schedule.
 func NewScheduler(s Schedule, log *slog.Logger) *Scheduler {
 	return &Scheduler{
-		schedule: s, log: log, report: newReport(s, log), listing: &listing{},
+		schedule: s, log: log, report: newReport(s, log),
 		shared: &shared{dropSaves: make(chan struct{}, maxSaving)}, group: core.DefaultGroup,
 		archivers: &archivers{begun: make(chan struct{}, 1)}, memory: newMemory(),
 	}

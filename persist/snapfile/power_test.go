@@ -294,7 +294,7 @@ func TestTmpSnapshotIgnored(t *testing.T) {
 	}
 	do := func(fsys vfs.FS) error {
 		// Not Open, which would remove unfinished files.
-		d := &Directory{fs: fsys, dir: "snap", known: new(catalog)}
+		d := &Directory{fs: fsys, dir: "snap"}
 		if list, err := d.List(1); err == nil && len(list) != 1 {
 			t.Errorf("got %v, want the one that was committed", list)
 		}

@@ -23,7 +23,7 @@ type Directory struct {
 	fs  vfs.FS
 	dir string
 
-	known *catalog // a pointer, because released programs may compare a Directory
+	known catalog
 }
 
 var _ core.Snapshots = (*Directory)(nil)
@@ -48,7 +48,7 @@ func Open(fsys vfs.FS, dir string) (*Directory, error) {
 	if err := fsys.SyncDir(dir); err != nil { // a killed process may have renamed files without a sync
 		return nil, fmt.Errorf("open snapshots: %w", err)
 	}
-	return &Directory{fs: fsys, dir: dir, known: &catalog{groups: byGroup(names)}}, nil
+	return &Directory{fs: fsys, dir: dir, known: catalog{groups: byGroup(names)}}, nil
 }
 
 func (d *Directory) path(n name) string { return filepath.Join(d.dir, n.String()) }

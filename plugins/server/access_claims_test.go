@@ -90,17 +90,15 @@ func TestRetryAfterAChangeOfTheIssuersClaimsIsNeitherAppliedNorRefused(t *testin
 	wantBody(t, n.batch(n.Addr(), token, `{"command":"visit"}`), "of acme 3")
 }
 
-func TestOnlyTheNewestBackupsHaveTheClaimsOfKeys(t *testing.T) {
+func TestBackupHasTheClaimsOfKeys(t *testing.T) {
 	// How a snapshot has the claims {"tenant":"acme"}.
 	const claims = "\x02\xa0\xc5\xe0\xca\xfa\x8a\xc0\xa8\xb9\x01"
 	n := startIssuing(t, endUserScript)
 	wantBody(t, n.batch(n.Addr(), n.token("sub", "ann"), `{"command":"visit","key":"k"}`), "of acme")
-	for format, want := range map[int]bool{9: false, 10: true} {
-		asked := access.Encode(core.BackupRequest{Stream: uint64(format), Format: format})
-		file := must(n.Do(t.Context(), core.Request{Kind: core.RequestBackup, Data: asked}))
-		if got := bytes.Contains(file.Result.Value, []byte(claims)); got != want {
-			t.Errorf("version %d: got %t, want %t", format, got, want)
-		}
+	asked := access.Encode(core.BackupRequest{Stream: 1})
+	file := must(n.Do(t.Context(), core.Request{Kind: core.RequestBackup, Data: asked}))
+	if !bytes.Contains(file.Result.Value, []byte(claims)) {
+		t.Error("the backup lacks the claims")
 	}
 }
 

@@ -28,7 +28,9 @@ func (s refusing) Submit(requests []core.Request) {
 }
 
 func (refusing) Status() core.NodeStatus {
-	return core.NodeStatus{Groups: []core.GroupStatus{{Group: core.DefaultGroup, Role: "leader"}}}
+	return core.NodeStatus{Groups: []core.GroupStatus{
+		{Group: core.DefaultGroup, Role: "leader", FeatureLevel: core.ServedLevel},
+	}}
 }
 
 func TestRefusedScriptIsToldOnceAndNotTriedAgain(t *testing.T) {

@@ -174,7 +174,7 @@ func (p *parts) admitUser(q *engine.Proposal, r *replicas.Replica, s *access.Sta
 	if f := refuseBound(kind, data); f != nil {
 		return f
 	}
-	if f := p.guard.AdmitFor(g, s, r.Contract(), q.Level, kind, data); f != nil {
+	if f := guard.Admit(q, s, r.Contract()); f != nil {
 		return f
 	}
 	if kind == core.RequestChange && g == core.DefaultGroup {

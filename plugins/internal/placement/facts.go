@@ -28,8 +28,7 @@ type Offer struct {
 	MemoryLimit int64 `json:"memory_limit,omitempty"`
 	MemoryUsed  int64 `json:"memory_used,omitempty"`
 
-	// Held is what each of its replicas takes of these figures, also that of core.DefaultGroup. Nodes
-	// of earlier versions send none, and are filled as if they had no machines.
+	// Held is what each of its replicas takes of these figures, also that of core.DefaultGroup.
 	Held map[core.GroupID]Share `json:"held,omitempty"`
 	// StatesMemory is set if Held lacks negligible replicas. It is the Weighed memory of all replicas
 	// but that of core.DefaultGroup.

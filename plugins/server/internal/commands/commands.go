@@ -129,19 +129,13 @@ func (e *Enabler) dropUnchecked() {
 // isDue reports whether this node has to decide. A leader that is about to stop at an entry of an
 // earlier term must not disable a command first.
 func (e *Enabler) isDue(g core.GroupStatus) bool {
-	if g.Role != "leader" || !e.isChecked(g.FeatureLevel) {
+	if g.Role != "leader" || g.FeatureLevel < core.ServedLevel {
 		return false
 	}
 	if e.term != g.Term {
 		e.term, e.backlog = g.Term, g.LastIndex
 	}
 	return g.AppliedIndex >= e.backlog
-}
-
-// isChecked reports whether the group enables commands. A restored group has a list before its
-// membership has a level.
-func (e *Enabler) isChecked(level core.FeatureLevel) bool {
-	return level >= core.LevelCommands || e.config.Applied() != nil
 }
 
 // update asks the members, and reports whether the list is up to date afterwards.

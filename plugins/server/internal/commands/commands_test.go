@@ -88,18 +88,16 @@ func TestLeaderDelaysCallsThatMightStopIt(t *testing.T) {
 	list := &core.CommandList{Number: 1, Enabled: []string{"a", "b"}}
 	for name, c := range map[string]struct {
 		applied *core.CommandList
-		level   core.FeatureLevel
 		term    core.Term
 		want    string
 	}{
-		"below the level":           {nil, core.FeatureLevel8, 2, ""},
-		"before the first list":     {nil, core.LevelCommands, 2, "abc"},
-		"beside an unlisted member": {nil, core.LevelCommands, 1, ""},
-		"with entries to apply":     {list, core.LevelCommands, 2, "bc"},
-		"up to date":                {list, core.LevelCommands, 1, "b"},
+		"before the first list":     {nil, 2, "abc"},
+		"beside an unlisted member": {nil, 1, ""},
+		"with entries to apply":     {list, 2, "bc"},
+		"up to date":                {list, 1, "b"},
 	} {
 		applied = c.applied
-		q, got := engine.Proposal{Group: core.DefaultGroup, Level: c.level, Term: c.term}, ""
+		q, got := engine.Proposal{Group: core.DefaultGroup, Term: c.term}, ""
 		for _, call := range []string{"a", "b", "c"} {
 			if e.Delays(&q, []byte(call)) {
 				got += call

@@ -9,7 +9,7 @@ import (
 // Delays reports whether the leader must keep a call out of the log for now: the first list is not
 // decided, or the call might stop the leader.
 func (e *Enabler) Delays(q *engine.Proposal, call []byte) bool {
-	if !e.own.IsListed || q.Group != core.DefaultGroup || !e.isChecked(q.Level) {
+	if !e.own.IsListed || q.Group != core.DefaultGroup {
 		return false
 	}
 	name := e.config.Lister.CommandName(call)

@@ -9,8 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/raft"
 )
 
-// addressesOf returns the advertised address, and then all, from a text. With only the first, the
-// node is of version 0.7.
+// addressesOf returns the advertised address, and then all, from a text.
 func addressesOf(text string) (a Addresses) {
 	for i, word := range strings.Fields(text) {
 		if i == 0 {
@@ -49,11 +48,6 @@ func TestAddressKeepsItsTransport(t *testing.T) {
 		{"has missed the swap", "a:1", "grpc://a:2 grpc://a:2", after, "a:2"},
 		{"advertises its former port", "grpc://a:2", "grpc://b:1 grpc://b:1 grpc://b:2", after,
 			"grpc://b:2"},
-		{"0.7 moves", "a:1", "b:3", before, "b:3"},
-		{"0.7 in step 2", "grpc://a:2", "a:1", during, "grpc://a:2"},
-		{"0.7 in step 3", "grpc://a:2", "a:2", during, "grpc://a:2"},
-		{"0.7 moves in step 2", "grpc://a:2", "b:1", during, "grpc://b:2"},
-		{"0.7 names a transport", "a:1", "grpc://a:2", during, "grpc://a:2"},
 	} {
 		got := addressesOf(c.node).inPlaceOf(core.Addr(c.recorded), addressesOf(c.sender))
 		if string(got) != c.want {
@@ -71,8 +65,7 @@ func TestJoinerGetsTheTransportOfTheCluster(t *testing.T) {
 		{"s:2", after, "grpc://a:2 grpc://a:2", "a:2"},
 		{"s:1 grpc://a:2", during, both, "grpc://a:2"}, // it has lost its volume
 		{"grpc://s:2 a:1", during, both, "a:1"},
-		{"grpc://s:2", after, "a:2", "a:2"},
-		{"grpc://s:2 grpc://a:2", after, "a:2", "grpc://a:2"},
+		{"grpc://s:2 grpc://a:2", after, "a:2 grpc://a:2", "grpc://a:2"},
 		{"grpc://s:2", after, "a:1 tcp://a:1", "it runs transport tcp, but the cluster uses grpc"},
 		{"s:1", before, "a:1 tcp://a", "is not host:port"},
 	} {

@@ -18,6 +18,7 @@ func waitingNodes(n int) *survey {
 			Address: host + ":9000", Addr: core.Addr(host + ":9001"), State: core.DiscoveryWaiting,
 			Cluster: "tidelock", Dir: "/data",
 		}}
+		d.Addresses.Advertised = d.Addr
 		s.nodes = append(s.nodes, &node{description: d, via: d.Address, isReachable: true})
 	}
 	for _, n := range s.nodes {

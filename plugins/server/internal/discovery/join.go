@@ -192,7 +192,7 @@ func chooseLeader(s *survey, own *description) (leader *node, cause, reason stri
 func hasSeveralHistories(members []*node, leader *node) bool {
 	var history core.HistoryID
 	for _, n := range members {
-		isIt := func(m Peer) bool { return m.ID == n.Node && n.addresses().has(m.Addr) }
+		isIt := func(m Peer) bool { return m.ID == n.Node && n.Addresses.has(m.Addr) }
 		isStranger := n.History == 0 && leader != nil && n != leader &&
 			!slices.ContainsFunc(leader.Members, isIt)
 		history = cmp.Or(history, n.History)

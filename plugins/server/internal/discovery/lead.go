@@ -153,7 +153,7 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 	if err := m.Confirm(ctx); err != nil {
 		return joinAnswer{}, fmt.Errorf("no majority confirms the leader: %w", err)
 	}
-	addr, err := joinAddress(q.Addresses.orOnly(q.Addr), a.config.Addrs, m.Raft())
+	addr, err := joinAddress(q.Addresses, a.config.Addrs, m.Raft())
 	if err != nil {
 		return joinAnswer{}, err
 	}
@@ -198,10 +198,7 @@ func (a *Agent) answerJoin(ctx context.Context, from string, q joinRequest) (joi
 // one of its addresses, or else the one with the transport of the leader's own.
 func joinAddress(joiner, leader Addresses, s raft.Status) (core.Addr, error) {
 	self, _ := s.Membership.Find(s.ID)
-	addr, ok := joiner.Advertised, true
-	if len(joiner.All) > 0 {
-		addr, ok = joiner.like(self.Addr, leader)
-	}
+	addr, ok := joiner.like(self.Addr, leader)
 	if !ok {
 		name, _ := self.Addr.Split()
 		return "", fmt.Errorf("it runs transport %.64s, but the cluster uses %s; start it with the "+

@@ -172,7 +172,7 @@ func (m *member) describe(d *description) {
 
 // addressOf returns the address at which this node reaches one that is recorded at an address.
 func (m *member) addressOf(d *description, recorded core.Addr) core.Addr {
-	return d.addresses().inPlaceOf(recorded, m.agent.config.Addrs)
+	return d.Addresses.inPlaceOf(recorded, m.agent.config.Addrs)
 }
 
 // follow acts on the status of the node and on the last survey, whatever the node's role.

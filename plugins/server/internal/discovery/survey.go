@@ -187,7 +187,7 @@ func (s *surveyor) result() *survey {
 // mayBe reports whether the node is a member of a history, or is about to start as that member.
 func (n *node) mayBe(m Peer, history core.HistoryID) bool {
 	if n.isWaiting() {
-		return n.addresses().has(m.Addr)
+		return n.Addresses.has(m.Addr)
 	}
 	return n.Node == m.ID && (n.History == history || n.History == 0)
 }

@@ -19,7 +19,9 @@ func TestSurveyMissesTheMembersThatDoNotAnswer(t *testing.T) {
 		{Addr: "d:1", State: core.DiscoveryMember, Node: 4, History: 8},
 	} {
 		n.Address = string(n.Addr)
-		s.record(n.Address, answer{description: &description{Process: uint64(i + 1), DiscoveredNode: n}})
+		d := &description{Process: uint64(i + 1), DiscoveredNode: n}
+		d.Addresses.Advertised = n.Addr
+		s.record(n.Address, answer{description: d})
 	}
 	if got := s.result().missing; !slices.Equal(got, []core.NodeID{3, 4, 5}) {
 		t.Errorf("got %v, want [3 4 5]", got)

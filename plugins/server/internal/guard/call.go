@@ -69,10 +69,6 @@ func (c *call) Replied(_ uint64, r core.Reply) {
 		c.guard.retry(c)
 		return
 	}
-	if f := r.Result.Failure; f != nil && c.request.Kind == core.RequestAccess &&
-		f.Code == access.CodeInvalid && r.Index == 0 { // from a leader of an earlier version
-		r.Result.Failure = access.NotUpgraded()
-	}
 	if c.request.Kind == core.RequestAccess && c.awaitsFloor(&r) {
 		c.guard.spawn(func() { c.conclude(c.guard.spreadFloor(c, r)) })
 		return

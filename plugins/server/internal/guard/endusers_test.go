@@ -37,7 +37,6 @@ func newEndUser(t *testing.T) (_ *core.Credentials, trust func(*world)) {
 func TestEndUsersCannotEvaluate(t *testing.T) {
 	ann, trust := newEndUser(t)
 	w := newWorld(t)
-	w.level = core.NewestFeatureLevel()
 	app := w.addUser("app", access.Write)
 	w.enable()
 	trust(w)
@@ -54,18 +53,13 @@ func TestEndUsersCannotEvaluate(t *testing.T) {
 	}
 }
 
-func TestEndUsersWaitForFeatureLevel3(t *testing.T) {
+func TestEndUsersNeedAnIssuer(t *testing.T) {
 	ann, trust := newEndUser(t)
 	w := newWorld(t)
-	w.level = core.FeatureLevel2
 	w.addUser("app", access.Write)
 	w.enable()
 	w.want(ann, write, "unauthenticated: the token is a JWT, and this node has no issuer")
 	trust(w)
-	w.want(ann, write, "unauthenticated: end users are not possible while the cluster may")
-	w.mu.Lock()
-	w.level = core.FeatureLevel3
-	w.mu.Unlock()
 	w.want(ann, write, "ok")
 	if got, forged := w.guard.OwnerOf(ann.Token), w.guard.OwnerOf(ann.Token+"A"); got == "" ||
 		forged != "" {
@@ -73,11 +67,7 @@ func TestEndUsersWaitForFeatureLevel3(t *testing.T) {
 	}
 
 	entry := w.log[len(w.log)-1].Data
-	if f := w.guard.AdmitAt(core.FeatureLevel2, core.RequestStamped, entry); f == nil ||
-		f.Code != access.CodeNotUpgraded {
-		t.Errorf("a leader at level 2: got %v", f)
-	}
-	if f := w.guard.AdmitAt(core.FeatureLevel3, core.RequestStamped, entry); f != nil {
-		t.Errorf("a leader at level 3: got %v", f)
+	if f := admit(w.machine, core.DefaultGroup, core.RequestStamped, entry); f != nil {
+		t.Errorf("the leader: got %v", f)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -162,36 +163,17 @@ func TestClientsCannotNameUsers(t *testing.T) {
 	})
 }
 
-func TestStampsNeedAnUpgrade(t *testing.T) {
-	stamp := access.Stamp{Content: access.OfChange}.Append(nil)
+func TestLeaderAdmitsOnlyChangesForItsLevel(t *testing.T) {
 	inWorld(t, func(w *world) {
-		if f := w.guard.AdmitBesideEarlier(core.RequestStamped, stamp); f != nil {
-			w.t.Errorf("a restored group with users: got %v", f)
-		}
-		w.log = nil
-		w.restart()
-		f := w.guard.AdmitBesideEarlier(core.RequestStamped, stamp)
-		if f == nil || f.Code != access.CodeNotUpgraded {
-			w.t.Errorf("got %v", f)
-		}
-	})
-}
-
-func TestChangeHasTheFormOfTheLevel(t *testing.T) {
-	inWorld(t, func(w *world) {
-		for i, level := range []core.FeatureLevel{core.FeatureLevel2, core.FeatureLevel3} {
+		for level, want := range map[core.FeatureLevel]*core.Failure{
+			core.ServedLevel - 1: access.Outdated(), core.ServedLevel: nil,
+		} {
 			w.level = level
-			name := fmt.Sprint("user", i)
-			w.want(nil, changeOf(access.Change{Op: access.AddUser, User: name, Level: 9}), "ok")
-			if got := w.guard.policy().User(name).Added; (got != 0) != (level == core.FeatureLevel3) {
-				w.t.Errorf("level %d: the user was added at %d", level, got)
-			}
-			entry, other := w.log[len(w.log)-1].Data, core.FeatureLevel3-core.FeatureLevel(i)
-			if f := w.guard.AdmitAt(level, core.RequestStamped, entry); f != nil {
-				w.t.Errorf("level %d: got %v", level, f)
-			}
-			if f := w.guard.AdmitAt(other, core.RequestStamped, entry); f == nil {
-				w.t.Errorf("a leader at level %d admits a change of level %d", other, level)
+			c := access.Change{Op: access.AddUser, User: fmt.Sprint("user", level), Level: 1}
+			w.want(nil, changeOf(c), "ok") // the node replaces Level
+			got := admit(w.machine, core.DefaultGroup, core.RequestStamped, w.log[len(w.log)-1].Data)
+			if !reflect.DeepEqual(got, want) {
+				w.t.Errorf("a change for level %d: got %v, want %v", level, got, want)
 			}
 		}
 	})

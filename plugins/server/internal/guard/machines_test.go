@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -37,7 +38,6 @@ type other struct {
 func inFleet(t *testing.T, test func(f *fleet)) {
 	inWorld(t, func(w *world) {
 		f := &fleet{world: w, groups: map[core.GroupID]*other{}}
-		w.level = core.FeatureLevel3
 		f.place(directory.Change{Op: directory.OpEnable})
 		f.place(directory.Change{Op: directory.OpAnnounce, Node: 1, Disk: 1})
 		f.create(shop, "shop")
@@ -115,7 +115,7 @@ func (o *other) answer(r *core.Request) (reply core.Reply) {
 			reply.Result = o.machine.Query(r.Data)
 		}
 	case r.Kind != core.RequestProbe:
-		*failure = o.fleet.guard.AdmitFor(r.Group, state, noMachine, core.FeatureLevel3, r.Kind, r.Data)
+		*failure = admit(o.machine, r.Group, r.Kind, r.Data)
 		if *failure != nil {
 			break
 		}
@@ -199,23 +199,6 @@ func TestGrantForOneMachineAllowsNothingOnAnother(t *testing.T) {
 	})
 }
 
-func TestGrantForAMachineNeedsFeatureLevel3(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.level = core.FeatureLevel2
-		c := access.Change{Op: access.GrantRole, User: "root"}
-		c.Grants = []access.Grant{{Role: access.Read, Machine: "shop"}}
-		w.want(nil, changeOf(c), "not_upgraded: a grant for a machine is not possible")
-		entry := append(access.Stamp{Content: access.OfChange}.Append(nil), access.Encode(c)...)
-		if w.guard.AdmitAt(core.FeatureLevel2, core.RequestStamped, entry) == nil {
-			t.Error("a leader admits it")
-		}
-		c.Grants[0].Machine = core.DefaultMachine
-		w.want(nil, changeOf(c), "ok")
-		c.Op, c.Grants[0].Machine = access.RevokeRole, ""
-		w.want(nil, changeOf(c), "ok")
-	})
-}
-
 func TestVerbsOfTheDirectoryHaveRightsAndRecords(t *testing.T) {
 	inFleet(t, func(f *fleet) {
 		f.turnOn()
@@ -287,8 +270,8 @@ func TestClientsForgeNoEntries(t *testing.T) {
 		for of, group := range map[access.Content]core.GroupID{
 			access.OfFloor: core.DefaultGroup, access.OfDirectory: shop, access.OfChange: shop,
 		} {
-			state, level := access.NewState(), core.FeatureLevel3
-			if f.guard.AdmitFor(group, state, noMachine, level, core.RequestStamped, stamp(of)) == nil {
+			q := engine.Proposal{Group: group, Kind: core.RequestStamped, Data: stamp(of)}
+			if Admit(&q, access.NewState(), noMachine) == nil {
 				t.Errorf("group %d admits content %d", group, of)
 			}
 		}
@@ -420,37 +403,5 @@ func TestKeysOfAMachineBelongToAUserNotToAName(t *testing.T) {
 	})
 }
 
-func TestSizeLimitNeedsItsLevel(t *testing.T) {
-	inFleet(t, func(f *fleet) {
-		entry := access.Stamp{Content: access.OfSizeLimit}.Append(nil)
-		for _, group := range []core.GroupID{core.DefaultGroup, shop} {
-			admit := func(level core.FeatureLevel) *core.Failure {
-				return f.guard.AdmitFor(group, access.NewState(), noMachine, level, core.RequestStamped, entry)
-			}
-			if got := admit(core.FeatureLevel3); got == nil || got.Code != access.CodeNotUpgraded {
-				t.Errorf("group %d at level 3: got %v", group, got)
-			}
-			if got := admit(core.FeatureLevel4); got != nil && got.Code == access.CodeNotUpgraded {
-				t.Errorf("group %d at level 4: got %v", group, got)
-			}
-		}
-	})
-}
-
 // noMachine is the contract of a machine without optional interfaces.
 var noMachine = new(session.Contract)
-
-func TestGrantsForTenantsNeedTheirLevel(t *testing.T) {
-	inWorld(t, func(w *world) {
-		for _, g := range []access.Grant{
-			{Role: access.Write, Machine: "tenant-{tenant}"},
-			{Role: access.Provision, Machine: "tenant-*", Like: "shop"},
-		} {
-			c := access.Change{Op: access.GrantRole, User: "root", Grants: []access.Grant{g}}
-			w.level = core.LevelTenants - 1
-			w.want(nil, changeOf(c), "not_upgraded: the role provision, or a grant with a claim")
-			w.level = core.LevelTenants
-			w.want(nil, changeOf(c), "ok")
-		}
-	})
-}

@@ -10,8 +10,7 @@ import (
 
 // A machine believes that the node has checked the signature of a reserved.Route. So the guard
 // accepts that call only from the service that Routes returns, and stamps such a command with
-// access.NodeUser even while access control is off. The leader refuses one without that stamp,
-// which a node of an earlier version would forward for any client.
+// access.NodeUser even while access control is off. The leader refuses one without that stamp.
 
 // Routes returns the service for the port of routes. The Claims of a request name its account, if
 // it has one: see access.AccountOf and visitors.go.
@@ -51,7 +50,7 @@ func (g *Guard) AdmitRoute(group core.GroupID, kind core.RequestKind, data []byt
 	return routeRefusal(core.RequestCommand)
 }
 
-// routeRefusal has the code that earlier versions have for the name.
+// routeRefusal has the code of a name that the script lacks.
 func routeRefusal(kind core.RequestKind) *core.Failure {
 	f := &core.Failure{Code: scripting.UnknownCommand,
 		Message: "only a node may send " + reserved.Route + "; use the port for routes"}

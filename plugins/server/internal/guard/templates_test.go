@@ -11,7 +11,6 @@ import (
 
 // provisioner adds the user backend, who creates the machines t-* like t-granted.
 func (f *fleet) provisioner() *core.Credentials {
-	f.level = core.LevelTenants
 	f.want(root, changeOf(access.Change{Op: access.AddUser, User: "backend", Grants: []access.Grant{
 		{Role: access.Provision, Machine: "t-*", Like: "t-granted"},
 	}}), "ok")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -37,7 +38,7 @@ type world struct {
 
 // newWorld returns a world in which root is an admin, and access control is off.
 func newWorld(t *testing.T) *world {
-	w := &world{t: t, dir: t.TempDir(), closed: map[string]bool{}}
+	w := &world{t: t, dir: t.TempDir(), closed: map[string]bool{}, level: core.ServedLevel}
 	w.restart()
 	w.addUser("root", access.Admin)
 	w.apply()
@@ -118,10 +119,16 @@ func (w *world) Submit(requests []core.Request) {
 			reply.Result = w.apply()
 		default:
 			w.apply()
-			reply.Result.Failure = w.guard.Admit(r.Kind, r.Data)
+			reply.Result.Failure = admit(w.machine, core.DefaultGroup, r.Kind, r.Data)
 		}
 		r.Caller.Replied(r.Token, reply)
 	}
+}
+
+// admit is Admit by the leader of a group at core.ServedLevel.
+func admit(m *session.Machine, g core.GroupID, kind core.RequestKind, data []byte) *core.Failure {
+	q := engine.Proposal{Group: g, Level: core.ServedLevel, Kind: kind, Data: data}
+	return Admit(&q, m.Access(), session.ContractOf(m.Inner()))
 }
 
 func (w *world) Status() core.NodeStatus {

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"log/slog"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -25,7 +24,6 @@ import (
 // templates reads the scripts and limits of machines, and copies a script to a new machine. It acts
 // as the node, so the user needs no right to read or change a script.
 type templates struct {
-	log      *slog.Logger
 	cluster  *cluster.State
 	replicas *replicas.Set
 	relay    *relay.Relay
@@ -34,7 +32,7 @@ type templates struct {
 
 func newTemplates(c Config) *templates {
 	return &templates{
-		log: c.Log, cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, router: c.Router,
+		cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, router: c.Router,
 	}
 }
 

@@ -22,7 +22,7 @@ func (ts *templates) copyZoneRules(ctx context.Context, g *directory.Group) erro
 	} else if err != nil {
 		return err
 	}
-	update, err := ts.zoneUpdateFor(ctx, g, id)
+	update, err := ts.zoneUpdateOf(ctx, id)
 	if err != nil {
 		return answer.Busy(fmt.Sprintf("the zone rules of machine %s cannot be read now: %v", g.Like,
 			err))
@@ -41,21 +41,10 @@ func (ts *templates) copyZoneRules(ctx context.Context, g *directory.Group) erro
 	}
 }
 
-// zoneUpdateFor returns the command that gives a new machine the zone rules of its template, or ""
-// if the machine needs none. A replica of version 0.7 cannot supply the command. A sign-up must not
-// fail during an upgrade, so that is only logged.
-func (ts *templates) zoneUpdateFor(
-	ctx context.Context, g *directory.Group, template core.GroupID,
-) (string, error) {
-	rules, err := ts.zoneRulesOf(ctx, template, true)
-	if hasCode(err, scripting.BadArguments) {
-		rules, err = ts.zoneRulesOf(ctx, template)
-		if index, _ := rules["index"].(int64); index != 0 {
-			ts.log.Warn("a new machine lacks the zone rules of its template, because a node of an "+
-				"earlier version has answered; run tidelock timezones update --all",
-				"machine", g.Name, "template", g.Like, "release", rules["release"])
-		}
-	}
+// zoneUpdateOf returns the command that gives a new machine the zone rules of its template, or ""
+// if the machine needs none.
+func (ts *templates) zoneUpdateOf(ctx context.Context, template core.GroupID) (string, error) {
+	rules, err := ts.zoneRulesOf(ctx, template)
 	if hasCode(err, scripting.UnknownQuery) { // its version of the language has no zone rules
 		return "", nil
 	}
@@ -63,11 +52,9 @@ func (ts *templates) zoneUpdateFor(
 	return update, err
 }
 
-// zoneRulesOf answers the query reserved.TimeZones linearizably.
-func (ts *templates) zoneRulesOf(
-	ctx context.Context, id core.GroupID, args ...any,
-) (map[string]any, error) {
-	query, _ := scripting.EncodeCall(reserved.TimeZones, args...) // at most one boolean
+// zoneRulesOf answers the query reserved.TimeZones linearizably, with the update.
+func (ts *templates) zoneRulesOf(ctx context.Context, id core.GroupID) (map[string]any, error) {
+	query, _ := scripting.EncodeCall(reserved.TimeZones, true) // a boolean can be encoded
 	reply, err := ts.send(ctx, core.Request{
 		Group: id, Kind: core.RequestQuery, Level: core.Linearizable, Data: query,
 	})

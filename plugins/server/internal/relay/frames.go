@@ -34,7 +34,7 @@ type op uint8
 const (
 	opRequest op = 1 + iota // Submit
 	opStatus                // Status
-	opHolding               // Survey; the body is empty, or its callsOf in JSON, which 0.7 ignores
+	opHolding               // Survey; the body is empty, or its callsOf in JSON
 	opCall                  // Call; the kind is its own
 	opCancel                // the call with this token was abandoned; there is no reply
 	opDetour                // Survey: opHolding at the node whose id is the body; see passOn

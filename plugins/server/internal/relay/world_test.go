@@ -84,7 +84,10 @@ func (w *world) restart(id core.NodeID) {
 			return replica{w, id}
 		},
 		Holding: func(callsOf []core.GroupID) []directory.Replica {
-			list := []directory.Replica{{Error: string(addrOf(id))}} // like 0.7, whatever is asked
+			if callsOf == nil {
+				return []directory.Replica{{Error: string(addrOf(id))}}
+			}
+			var list []directory.Replica
 			for _, g := range callsOf {
 				list = append(list, directory.Replica{GroupStatus: core.GroupStatus{Group: g}})
 			}

@@ -34,13 +34,9 @@ func TestLeaderKeepsOutWhatTheMachineDoesNotAdmit(t *testing.T) {
 		{core.RequestKeyed, string(header) + "good", true},
 		{core.RequestSession, string(keyed) + "good", true},
 	} {
-		got := r.Admit(core.FeatureLevel2, c.kind, []byte(c.data))
+		got := r.Admit(core.ServedLevel, c.kind, []byte(c.data))
 		if (got != nil) != c.refused {
 			t.Errorf("%+v: got %v", c, got)
-		}
-		got = r.Admit(core.FeatureLevel1, c.kind, []byte(c.data))
-		if want := c.refused || c.kind == core.RequestKeyed; (got != nil) != want {
-			t.Errorf("%+v, beside earlier versions: got %v", c, got)
 		}
 	}
 }

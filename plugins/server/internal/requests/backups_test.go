@@ -44,7 +44,7 @@ func backupsOf(f *frozen) *Backups {
 	})
 }
 
-// piece asks for one as earlier clients do, and waits for the answer.
+// piece asks for one, and waits for the answer.
 func (b *Backups) piece(t *testing.T, stream, number uint64) core.Reply {
 	t.Helper()
 	return b.ask(t, core.BackupRequest{Stream: stream, Piece: number})
@@ -95,36 +95,6 @@ func TestBackupIsToldInPieces(t *testing.T) {
 	if m := in.Meta(); err != nil || !bytes.Equal(body, f.content) || m.Node != 1 ||
 		m.Snapshot.Position != frozenMeta.Position {
 		t.Errorf("got %d bytes, %+v, %v", len(body), m, err)
-	}
-}
-
-// TestEarlierClientsGetNoDisks asks for a backup of a cluster in which votes belong to disks.
-func TestEarlierClientsGetNoDisks(t *testing.T) {
-	placed := frozenMeta
-	placed.Membership = placed.Membership.Place(func(core.Member) core.DiskID { return 7 })
-	disks := placed.Membership
-	placed.Membership = disks.AtLevel(core.FeatureLevel3).WithAPIs(func(core.Member) string {
-		return "clients:1"
-	})
-	three := placed.Membership
-	placed.Membership = three.AtLevel(core.FeatureLevel4)
-	for format, want := range map[int]core.Membership{
-		0: frozenMeta.Membership, 2: disks, 3: three, 4: three, 5: placed.Membership,
-	} {
-		b := NewBackups(statusOf, func(core.GroupID) (core.SnapshotMeta, core.Snapshot, error) {
-			return placed, &frozen{content: []byte("body")}, nil
-		})
-		r := b.ask(t, core.BackupRequest{Stream: 1, Format: format})
-		in, err := backup.NewReader(bytes.NewReader(r.Result.Value), "file")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := in.Meta().Snapshot.Membership; !got.Equal(want) {
-			t.Errorf("version %d: got %v, want %v", format, got, want)
-		}
-		if err := b.Close(); err != nil {
-			t.Error(err)
-		}
 	}
 }
 

@@ -79,10 +79,9 @@ func (to Target) adopt(m *session.Machine, level core.FeatureLevel) error {
 	if inner := session.ContractOf(m.Inner()).Sized; inner != nil {
 		if _, limit := inner.Size(); limit != 0 {
 			inner.SetMaxSize(to.Name, limit)
-			level = max(level, core.LevelMaxSize) // the backups of earlier clients state a lower one
 		}
 	}
-	if level > max(to.Level, core.LevelDirectory) {
+	if level > max(to.Level, core.ServedLevel) { // no creation is committed below ServedLevel
 		return answer.Refusal(access.CodeNotUpgraded, "the backup needs feature level %d, and the "+
 			"cluster is at %d; run tidelock cluster upgrade", level, to.Level)
 	}
