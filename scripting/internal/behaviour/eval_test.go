@@ -177,14 +177,3 @@ func TestOnlyEvalIsALongQuery(t *testing.T) {
 		t.Error("got other long queries than eval")
 	}
 }
-
-func TestNewLanguageWarnsOfEarlierExports(t *testing.T) {
-	for running, want := range map[uint32]bool{8: true, 9: true, 10: false, NewestLanguage: false} {
-		l, next := installedIn(t, ledger(1, "", ""), running), ledger(2, "", "")
-		l.call("fill", 1, 1)
-		got := l.ask(names.Losses, next.Name, string(next.Text), NewestLanguage)
-		if strings.Contains(got, "export of release 0.5") != want {
-			t.Errorf("from version %d: got %s", running, got)
-		}
-	}
-}

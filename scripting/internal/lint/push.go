@@ -38,7 +38,7 @@ func OfPush(rows Rows, running, next Subject, file string) []string {
 	}
 	if next.Has(script.Migrate) && next.Has(script.Invariant) && !next.Rules.ChecksInvariant {
 		texts = append(texts, "the invariant is not checked after migrate in this version of the "+
-			"language; run raft-client cluster upgrade first, or tidelock test --random 1000 --from FILE")
+			"language; run tidelock script upgrade first, or tidelock test --random 1000 --from FILE")
 	}
 	return texts
 }
