@@ -57,7 +57,12 @@ func TestTransferIsAdvisedOnlyIfTheLeaderRefusesTheRaise(t *testing.T) {
 }
 
 func TestNodeBesideAnOldMemberGetsBothWaysToUpgrade(t *testing.T) {
-	next := nextOfError(atLevel8(core.UnreadyOldMember, 2), "version_skew")
+	w := atLevel8(core.UnreadyOldMember, 2)
+	w[1].Status.Version = "2"
+	if findings := NewView(w).checkedFindings(); len(findings) != 1 {
+		t.Errorf("got %+v, want no advice to finish the upgrade", findings)
+	}
+	next := nextOfError(w, "version_skew")
 	for _, want := range []string{"restart node 2", "to 0.9 first", "stop all nodes, copy"} {
 		if !strings.Contains(next, want) {
 			t.Errorf("got %q, want %q", next, want)

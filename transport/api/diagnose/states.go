@@ -259,7 +259,7 @@ func versionSkew(v *View) []Finding {
 		}
 		seen[version] = append(seen[version], r)
 	}
-	if len(seen) < 2 {
+	if len(seen) < 2 || len(v.unreadyFor(core.UnreadyOldMember)) > 0 { // see besideOldMember
 		return nil
 	}
 	f := finding(Warning, causeVersionSkew, v.answered(), "nodes run %d versions of the "+
