@@ -86,6 +86,8 @@ type parts struct {
 	inspection inspection
 
 	unrestored atomic.Pointer[[]string] // see noteRestored; nil: it has not run
+
+	isServed atomic.Bool // raiseLevel has seen core.ServedLevel committed
 }
 
 // openParts opens the store and the snapshots, and makes the parts that need no node.

@@ -70,7 +70,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
 		Transfer: p.machines.Transfer, ScriptIn: p.scriptIn, SubmitScript: p.machines.SubmitScript,
 		LeaderIfStalled: p.keeper.LeaderIfStalled, IsUnrestored: p.isUnrestored,
-		IsSuperseded: p.isSuperseded,
+		IsSuperseded: p.isSuperseded, IsServed: p.isServed.Load,
 	})
 	if p.guard, err = guard.New(p.guardConfig(p.enabler.Gate(below, p.callAtGate))); err != nil {
 		return l, err

@@ -33,6 +33,8 @@ type Config struct {
 	// IsSuperseded reports whether another history has taken the place of this node's. It must not
 	// block.
 	IsSuperseded func() bool
+	// IsServed reports whether the cluster has committed core.ServedLevel. It must not block.
+	IsServed func() bool
 
 	Directory     func(core.Request) // answers a core.RequestDirectory
 	ChangeMembers func(core.Request) // answers a core.RequestChange; see isChecked
@@ -116,9 +118,28 @@ func (t *Router) submitTo(id core.GroupID, isLocal bool, requests []core.Request
 	case r != nil && (isLocal || r.Serves(g)):
 		t.submitToReplica(r, requests)
 	default:
-		t.config.Relay.Submit(requests)
+		t.relay(requests)
 	}
 }
+
+// relay passes requests to the replica of another node. Below core.ServedLevel that node may run an
+// earlier release, so commands are refused as a replica of this node would refuse them.
+func (t *Router) relay(requests []core.Request) {
+	if t.config.IsServed() {
+		t.config.Relay.Submit(requests)
+		return
+	}
+	for i := range requests {
+		if one := requests[i : i+1 : i+1]; isEntry(one[0].Kind) {
+			answer.All(one, fmt.Errorf("%w: the cluster is below feature level %d",
+				&core.NotLeaderError{}, core.ServedLevel))
+		} else {
+			t.config.Relay.Submit(one)
+		}
+	}
+}
+
+func isEntry(k core.RequestKind) bool { return k.IsCommand() || k == core.RequestStamped }
 
 // submitAsRemoved handles the requests for another group at a node that was removed from the
 // cluster. Such a node misses drops and revocations, so it only lets an operator save the data of

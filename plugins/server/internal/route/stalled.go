@@ -16,7 +16,7 @@ func (t *Router) submitToReplica(r *replicas.Replica, requests []core.Request) {
 	}
 	for i := range requests {
 		if one := requests[i : i+1 : i+1]; isPassedOn(&one[0]) {
-			t.config.Relay.Submit(one)
+			t.relay(one)
 		} else {
 			r.Service().Submit(one)
 		}
@@ -32,7 +32,7 @@ func isPassedOn(r *core.Request) bool {
 		// The guard's empty query has to prove that this node has the newest users.
 		return r.Group != core.DefaultGroup || r.User != access.NodeUser || len(r.Data) > 0
 	}
-	return r.Kind.IsCommand() || r.Kind == core.RequestStamped
+	return isEntry(r.Kind)
 }
 
 // Stalled returns the service of a stalled replica for the relay. It refuses queries, so that the
