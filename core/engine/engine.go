@@ -39,10 +39,10 @@ type Engine struct {
 	nextBeat int      // the tick of the next heartbeats
 	awake    []*group // groups that need a tick before nextBeat
 
-	budget    budget
-	gathering gathering
-	wait      startWait
-	old       oldMembers
+	budget     budget
+	gathering  gathering
+	wait       startWait
+	levelWatch levelWatch
 }
 
 // groupWrite is a write of a group that is part of a batch.
@@ -94,11 +94,11 @@ func (e *Engine) open(id core.GroupID, c raft.Config, st core.State, log raft.Lo
 		lastHandedOut: st.Snapshot.Index, snapshotSize: st.Snapshot.Size, newestBody: st.Snapshot.Index,
 		writing: &e.writing, short: &e.short, budget: &e.budget, ticks: e.ticks, wall: &e.wall,
 		duplicates: duplicates{startTerm: st.Hard.Term, senders: map[core.NodeID]*sender{}},
-		old:        &e.old,
+		levelWatch: &e.levelWatch,
 	}
 	g.due.group = g
 	r.AlignHeartbeats(e.ticks)
-	if g.sick = e.sick; g.sick || g.old.found != 0 {
+	if g.sick = e.sick; g.sick || g.levelWatch.bars(id) {
 		g.bar()
 	}
 	g.readiness.applied = st.Snapshot.Index
@@ -136,8 +136,8 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 	if !e.wait.isOver {
 		e.wait.step(e, in.Messages)
 	}
-	if !e.old.isOver {
-		e.old.step(e, in.Messages)
+	if !e.levelWatch.isOver {
+		e.levelWatch.step(e, in.Messages)
 	}
 	e.short = in.Short
 	wrote := e.wrote(in.Wrote)

@@ -54,7 +54,7 @@ type group struct {
 	removed        bool             // this node was removed, and a Finding has reported it
 	sick           bool             // the disk hangs or is full
 	awaitsPeers    bool             // see startWait
-	old            *oldMembers      // Engine.old
+	levelWatch     *levelWatch      // Engine.levelWatch
 
 	clock         logClock
 	majority      majorityClock

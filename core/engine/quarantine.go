@@ -29,10 +29,10 @@ type resync struct {
 func (g *group) halted() bool { return g.quarantine != nil && !g.quarantine.Restored }
 
 // bar tells raft whether this replica must not lead, because its state has diverged or is not
-// compared yet, it lacks room, or an old member runs; and whether it must not apply entries,
+// compared yet, it lacks room, or it awaits its level; and whether it must not apply entries,
 // because its state has diverged or it is braked.
 func (g *group) bar() {
-	isHeld := g.replayBars() || g.awaitsPeers || g.old.found != 0
+	isHeld := g.replayBars() || g.awaitsPeers || g.levelWatch.bars(g.id)
 	reliefBars := g.relief.isBarred && !g.leads() // a leader first hands over: see tickRelief
 	lacksRoom := g.sick || reliefBars || g.brakeBars()
 	g.raft.Bar(g.quarantine != nil || isHeld || lacksRoom, g.halted() || g.brake.isOn)

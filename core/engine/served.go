@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -23,37 +24,45 @@ func (g *group) awaitsLevel(kind core.RequestKind) bool {
 	return g.committedLevel() < g.config.ServedLevel
 }
 
-// oldMembers watches for running members of core.DefaultGroup that lack Config.ServedLevel, until
-// the group has that level. Beside such a member the level cannot be raised, so a leader on this
-// node would take no commands. All replicas of the node therefore leave the lead to others.
+// levelWatch keeps a node from leading groups in which it would take no commands, while
+// core.DefaultGroup is below Config.ServedLevel:
+//
+//   - the groups of the directory, which are raised only after core.DefaultGroup;
+//   - core.DefaultGroup too, while a member runs that lacks the level and so prevents the raise.
 //
 // Only replies announce a level, and a follower gets none, so it asks the members.
-type oldMembers struct {
-	isOver bool
-	found  core.NodeID // the member that has last answered without the level; zero: none runs
-	heard  int         // Engine.ticks at that answer
-	askAt  int         // Engine.ticks of the next question
+type levelWatch struct {
+	isOver    bool        // the level is committed
+	isBelow   bool        // the level is not even in the log
+	oldMember core.NodeID // has lately answered without the level; zero: none has
+	heard     int         // Engine.ticks at that answer
+	askAt     int         // Engine.ticks of the next question
 }
 
 // oldMemberTimeouts is the number of election timeouts after which a silent member has stopped.
 const oldMemberTimeouts = 2
 
-// step updates found, before the engine handles the messages.
-func (o *oldMembers) step(e *Engine, messages []core.Message) {
+// bars reports whether a replica must leave the lead to others.
+func (w *levelWatch) bars(id core.GroupID) bool {
+	return w.oldMember != 0 || w.isBelow && id != core.DefaultGroup
+}
+
+// step continues the watch, before the engine handles the messages.
+func (w *levelWatch) step(e *Engine, messages []core.Message) {
 	root := e.byID[core.DefaultGroup]
 	if root == nil {
 		return
 	}
-	served, before := e.config.ServedLevel, o.found
-	o.isOver = root.committedLevel() >= served
-	if root.level() >= served || e.ticks-o.heard > oldMemberTimeouts*e.config.Raft.ElectionTicks {
-		o.found = 0
+	served, before := e.config.ServedLevel, *w
+	w.isOver, w.isBelow = root.committedLevel() >= served, root.level() < served
+	if !w.isBelow || e.ticks-w.heard > oldMemberTimeouts*e.config.Raft.ElectionTicks {
+		w.oldMember = 0
 	}
-	if root.level() < served {
-		o.listen(e, root, messages)
-		o.ask(e, root)
+	if w.isBelow {
+		w.listen(e, root, messages)
+		w.ask(e, root)
 	}
-	if (o.found == 0) != (before == 0) {
+	if w.isBelow != before.isBelow || w.oldMember != before.oldMember {
 		for _, g := range e.groups {
 			e.touch(g)
 			g.bar()
@@ -61,15 +70,16 @@ func (o *oldMembers) step(e *Engine, messages []core.Message) {
 	}
 }
 
-// listen looks for messages of members that lack the level. Of several, found stays the lowest.
-func (o *oldMembers) listen(e *Engine, root *group, messages []core.Message) {
+// listen looks for messages of members that lack the level. Of several, it keeps the lowest id.
+func (w *levelWatch) listen(e *Engine, root *group, messages []core.Message) {
 	for i := range messages {
 		m := &messages[i]
 		if m.Group != root.id || !root.isFromOldNode(m) {
 			continue
 		}
-		if _, isMember := root.members().Find(m.From); isMember && (o.found == 0 || m.From <= o.found) {
-			o.found, o.heard = m.From, e.ticks
+		_, isMember := root.members().Find(m.From)
+		if isMember && m.From <= cmp.Or(w.oldMember, m.From) {
+			w.oldMember, w.heard = m.From, e.ticks
 		}
 	}
 }
@@ -87,11 +97,11 @@ func (g *group) isFromOldNode(m *core.Message) bool {
 
 // ask requests a pre-vote from every member, twice in an election timeout. The request has term 1
 // and an empty log: a member refuses that even while it hears its leader, and ignores others then.
-func (o *oldMembers) ask(e *Engine, root *group) {
-	if e.ticks < o.askAt || root.raft.LastIndex() == 0 || root.raft.Role() != raft.Follower {
+func (w *levelWatch) ask(e *Engine, root *group) {
+	if e.ticks < w.askAt || root.raft.LastIndex() == 0 || root.raft.Role() != raft.Follower {
 		return
 	}
-	o.askAt = e.ticks + e.config.Raft.ElectionTicks/2
+	w.askAt = e.ticks + e.config.Raft.ElectionTicks/2
 	for _, member := range root.members().Members {
 		if addr, ok := root.addr(member.ID); ok && member.ID != root.node {
 			e.out.Send.Add(addr, core.Message{
@@ -105,7 +115,7 @@ func (o *oldMembers) ask(e *Engine, root *group) {
 func (g *group) oldMemberText() string {
 	return fmt.Sprintf("node %d runs a release before 0.%d; either upgrade all nodes to 0.%[2]d "+
 		"first, or stop all nodes, copy their data directories, and start this release on each",
-		g.old.found, g.config.ServedLevel)
+		g.levelWatch.oldMember, g.config.ServedLevel)
 }
 
 // oldLevelText returns the text of core.UnreadyOldLevel.

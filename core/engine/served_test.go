@@ -192,17 +192,23 @@ func TestFollowerForwardsOnlyAfterTheRaiseIsCommitted(t *testing.T) {
 	}
 }
 
-func TestOldMemberBarsEveryReplicaOfTheNode(t *testing.T) {
+// Nodes of the previous release serve such a machine meanwhile.
+func TestNamedMachineIsLedOnlyAfterTheRaise(t *testing.T) {
 	p := poolAt(t, core.FeatureLevel8)
-	d := p.after(p.lead())
-	d.upgrade()
-	d.openReplica(2, 5, d.id())
-	p.until("old member", func() bool { return d.status().UnreadyCause == core.UnreadyOldMember })
-	d.openReplica(3, 6, d.id())
-	p.sleep(500)
-	for _, s := range d.engine.Status()[1:] {
-		if s.Role == "leader" || s.UnreadyCause != core.UnreadyOldMember {
-			t.Errorf("group %d: got the role %s, and %q", s.Group, s.Role, s.UnreadyCause)
-		}
+	p.lead()
+	for _, d := range p.desks {
+		d.upgrade()
 	}
+	d := p.desk(1)
+	d.openReplica(2, 5, 1)
+	leader := p.lead()
+	d.openReplica(3, 6, 1)
+	p.sleep(500)
+	if p.leaderOf(2) != nil || p.leaderOf(3) != nil {
+		t.Errorf("got %+v, want no leader of a named machine", d.engine.Status())
+	}
+	if got := p.raise(leader); got != "ok" {
+		t.Fatalf("raise: %s", got)
+	}
+	p.until("leaders", func() bool { return p.leaderOf(2) != nil && p.leaderOf(3) != nil })
 }

@@ -19,9 +19,9 @@ var levels = []Mutant{
 		New:  "next.Epoch != 0",
 		Test: "TestRaiseDoesNotWaitForASilentMember", Package: "core/engine",
 	}, {
-		Name: "levels: a node leads beside an old member", File: "core/engine/quarantine.go",
-		Old:  "g.awaitsPeers || g.old.found != 0",
-		New:  "g.awaitsPeers",
+		Name: "levels: a node leads beside an old member", File: "core/engine/served.go",
+		Old:  "return w.oldMember != 0 || w.isBelow",
+		New:  "return w.isBelow",
 		Test: "TestLeaderYieldsToAnOldMemberThatReturnsBeforeTheRaise", Package: "core/engine",
 	},
 }
