@@ -20,8 +20,8 @@ const (
 	OfDirectory Content = 5 // a directory.Change in JSON, in core.DefaultGroup
 	OfFloor     Content = 6 // a Floor in JSON, in another group
 
-	OfSizeLimit Content = 7 // a session.SizeLimit in JSON; needs core.LevelMaxSize
-	OfCommands  Content = 8 // a core.CommandList in JSON; needs core.LevelCommands
+	OfSizeLimit Content = 7 // a session.SizeLimit in JSON; needs feature level 4
+	OfCommands  Content = 8 // a core.CommandList in JSON; needs feature level 9
 )
 
 // Stamp names the user of an entry of kind core.EntrySession, whose data it begins.
@@ -31,7 +31,7 @@ type Stamp struct {
 	User    string     // empty while access control is off
 	Note    string     // for the audit trail; empty: the entry is not recorded
 	// Claims are those of an end user as a JSON object, the account of a route's request (see
-	// AccountOf), or empty. They need core.LevelEndUsers.
+	// AccountOf), or empty. They need feature level 3.
 	Claims string
 	// Born is Policy.Born of the user, for OfSession in a group that has no users; else zero. It needs
 	// core.LevelDirectory.
@@ -60,12 +60,6 @@ const (
 // Outdated returns the failure with CodeOutdated.
 func Outdated() *core.Failure {
 	return &core.Failure{Code: CodeOutdated, Message: "the rights of the user have changed"}
-}
-
-// NotUpgraded returns the failure with CodeNotUpgraded.
-func NotUpgraded() *core.Failure {
-	return &core.Failure{Code: CodeNotUpgraded, Message: "users are not possible while the " +
-		"cluster may have nodes of earlier versions; run tidelock cluster upgrade"}
 }
 
 // Append appends the encoding of s to dst.

@@ -12,7 +12,7 @@ import (
 // Two kinds of grant serve a cluster with a machine for each tenant. The role Provision lets an
 // application create and drop such machines. A grant whose Machine has a claim in braces, such as
 // tenant-{tenant}, lets each end user reach the machine that the token names. Both need
-// core.LevelTenants.
+// feature level 7.
 
 // template is the kind of the actions of Provisioning. Grant.On cannot name it.
 const template = "template"
@@ -125,7 +125,7 @@ func (g Grant) checkTemplate() error {
 }
 
 // isProvisioning reports whether a record is of a machine that was created like a template, or of
-// its drop. No record from below core.LevelTenants is.
+// its drop. No record from below feature level 7 is.
 func (r Record) isProvisioning() bool {
 	return strings.HasPrefix(r.Action, "machine ") && strings.Contains(r.Action, "--like ")
 }

@@ -38,7 +38,7 @@ func (d *Directory) AncestorsAfter(h core.HistoryID, saved []core.HistoryID) []c
 	return all
 }
 
-// hasAncestors reports whether any group records ancestors, which proves core.LevelTenants.
+// hasAncestors reports whether any group records ancestors, which proves feature level 7.
 func (d *Directory) hasAncestors() bool {
 	return slices.ContainsFunc(d.Groups, func(g *Group) bool { return len(g.Ancestors) > 0 })
 }

@@ -25,11 +25,11 @@ const (
 	OpPlan   Op = "plan"   // Moves; Node, if that is drained
 	OpCancel Op = "cancel" // Node, if that gets replicas again
 	OpPlace  Op = "place"  // Group, Epoch (the current one), Replicas, Leader; Skip
-	OpResize Op = "resize" // as OpPlace, with more or fewer Replicas; needs core.LevelResize
-	OpMove   Op = "move"   // as OpResize, with any Replicas; needs core.LevelParallelMoves
-	OpAccept Op = "accept" // Group, Epoch: it needs no more replicas; needs core.LevelWanted
+	OpResize Op = "resize" // as OpPlace, with more or fewer Replicas; needs feature level 4
+	OpMove   Op = "move"   // as OpResize, with any Replicas; needs feature level 7
+	OpAccept Op = "accept" // Group, Epoch: it needs no more replicas; needs feature level 5
 
-	OpStall   Op = "stall"   // Group, Epoch, Stalled; needs core.LevelStalledMoves
+	OpStall   Op = "stall"   // Group, Epoch, Stalled; needs feature level 4
 	OpRelease Op = "release" // Group, Epoch, Node: its replica is not a member; likewise
 
 	OpReport  Op = "report"  // Group, Epoch, Replicas (the committed voters), Floor (of the group)
@@ -72,10 +72,10 @@ type Change struct {
 	Small bool `json:"small,omitempty"`
 
 	Stalled bool `json:"stalled,omitempty"`
-	// Strict selects the rules of core.LevelStalledMoves: no creation, repair or resize may choose a
+	// Strict selects the rules of feature level 4: no creation, repair or resize may choose a
 	// node that was drained meanwhile, and only moves that advance hold up a plan.
 	Strict bool `json:"strict,omitempty"`
-	// Exact selects the rules of core.LevelExactDrops for the group that OpDrop or OpReport drops: see
+	// Exact selects the rules of feature level 8 for the group that OpDrop or OpReport drops: see
 	// Group.MayServe.
 	Exact bool `json:"exact,omitempty"`
 }

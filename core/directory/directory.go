@@ -102,11 +102,11 @@ type Group struct {
 
 	// Wanted is the number of replicas that the machine should have, if it was given fewer; else
 	// zero. With WantedLater, the machine was created in a small cluster, and Wanted applies once
-	// that has enough nodes. Both need core.LevelWanted.
+	// that has enough nodes. Both need feature level 5.
 	Wanted      int  `json:"wanted_replicas,omitempty"`
 	WantedLater bool `json:"wanted_later,omitempty"`
 	// Grows means that a recovery has lowered the number of replicas, and the leader of
-	// core.DefaultGroup raises it to Wanted once there are enough nodes. It needs core.LevelRegrowth.
+	// core.DefaultGroup raises it to Wanted once there are enough nodes. It needs feature level 8.
 	Grows bool `json:"grows,omitempty"`
 
 	// From holds the replicas from before an unsettled move. If the move is Cancelled, the leader
@@ -119,14 +119,14 @@ type Group struct {
 	Stalled bool `json:"stalled,omitempty"`
 
 	// Small says that the move copies so little that it runs beside others. It needs
-	// core.LevelParallelMoves, and means nothing without From.
+	// feature level 7, and means nothing without From.
 	Small bool `json:"small,omitempty"`
 
 	// GrewFrom is From of a Dropped group that was moving to more replicas. It needs
-	// core.LevelExactDrops.
+	// feature level 8.
 	GrewFrom []core.NodeID `json:"grew_from,omitempty"`
 	// VotersUnknown says that a Dropped group was placed again during its last move, so that any one
-	// of its replicas may be a majority. It needs core.LevelExactDrops.
+	// of its replicas may be a majority. It needs feature level 8.
 	VotersUnknown bool `json:"voters_unknown,omitempty"`
 
 	Holders []core.NodeID `json:"holders,omitempty"` // may hold a replica and have no Removal
@@ -140,14 +140,14 @@ type Group struct {
 
 	// Ancestors are the histories that the machine descends from by restores and recoveries, from
 	// History.After backwards. Of more than 16, the first history and the 15 newest are kept. They
-	// need core.LevelTenants.
+	// need feature level 7.
 	Ancestors []core.HistoryID `json:"ancestors,omitempty"`
 
 	// LostKeys counts the unexpired idempotency keys of its backup that a restore could not keep.
 	LostKeys int `json:"lost_keys,omitempty"`
 
 	// Like is the machine whose script the group was created with, if any. It needs
-	// core.LevelTenants.
+	// feature level 7.
 	Like string `json:"like,omitempty"`
 	// Key is a digest of the user and the Request.Key of the Provision that created the machine.
 	Key string `json:"key,omitempty"`
@@ -170,9 +170,9 @@ type Seed struct {
 	// Install is the command that installs the script. If it is empty, the node holds an initial
 	// state from a backup.
 	Install []byte `json:"install,omitempty"`
-	// MaxSize is the size limit that follows Install; zero: none. It needs core.LevelMaxSize.
+	// MaxSize is the size limit that follows Install; zero: none. It needs feature level 4.
 	MaxSize int64 `json:"max_size,omitempty"`
-	// Services are those that the script of Install calls, from core.LevelStalledMoves on.
+	// Services are those that the script of Install calls, from feature level 4 on.
 	Services []string `json:"services,omitempty"`
 }
 
@@ -284,7 +284,7 @@ func (g *Group) Removal(id core.NodeID) (Removal, bool) {
 //
 // Only the voters of the last settled placement, or of a later one, can elect or confirm a leader:
 // Raft lets no earlier membership do so once that one is committed. So replicas that were released
-// before the drop need not count, and from core.LevelExactDrops on, the drop discards their
+// before the drop need not count, and from feature level 8 on, the drop discards their
 // Removals if their nodes are down. Such a node deletes its replica once the group has left the
 // directory.
 func (g *Group) MayServe() bool {

@@ -34,10 +34,10 @@ const (
 	Drop Verb = "drop"
 	// Provision (Name, Like, Key; Replicas, MaxSize) creates a machine with the running script of
 	// another, unless it exists. It returns an Outcome once the machine is ready, may be repeated, and
-	// needs core.LevelTenants.
+	// needs feature level 7.
 	Provision Verb = "provision"
 	// Deprovision (Name; Group) drops a machine if it exists. It returns an Outcome once no node can
-	// serve the machine. It may be repeated if it has a Group, and needs core.LevelTenants.
+	// serve the machine. It may be repeated if it has a Group, and needs feature level 7.
 	Deprovision Verb = "deprovision"
 	// Upload (Stream, Offset, Data) stores a piece of a backup on the node that is asked.
 	Upload Verb = "upload"
@@ -74,14 +74,14 @@ type Request struct {
 	Stale    bool        `json:"stale,omitempty"` // answer from this node's copy
 
 	// Nodes are those that Set moves the machine to, in any order. They need
-	// core.LevelParallelMoves.
+	// feature level 7.
 	Nodes []core.NodeID `json:"nodes,omitzero"`
 
-	// Wanted and WantedLater are those of Group, for Restore. They need core.LevelWanted.
+	// Wanted and WantedLater are those of Group, for Restore. They need feature level 5.
 	Wanted      int  `json:"wanted_replicas,omitempty"`
 	WantedLater bool `json:"wanted_later,omitempty"`
 
-	// Ancestors are those of the saved Group, for Restore. They need core.LevelTenants.
+	// Ancestors are those of the saved Group, for Restore. They need feature level 7.
 	Ancestors []core.HistoryID `json:"ancestors,omitempty"`
 
 	// ResetTime makes Restore set the time of the log back to the time of the backup, if it is ahead.
@@ -95,7 +95,7 @@ type Request struct {
 	Script []byte `json:"script,omitempty"`
 	File   string `json:"file,omitempty"` // the name of the script in messages
 
-	Like  string       `json:"like,omitempty"`  // the template; it needs core.LevelTenants
+	Like  string       `json:"like,omitempty"`  // the template; it needs feature level 7
 	Key   string       `json:"key,omitempty"`   // the same in all attempts of one caller
 	Group core.GroupID `json:"group,omitempty"` // Group.Creation of the machine; zero: any
 

@@ -173,8 +173,6 @@ type Call struct {
 	From   core.NodeID // the node that forwarded the command, if Caller is nil
 	Addr   core.Addr   // the address of From
 	Traced *Traced     // of a forwarded command; nil: it has no trace
-
-	Applies bool // From understands AppendApplied
 }
 
 // Traced is the trace of a forwarded command, and when the command arrived.

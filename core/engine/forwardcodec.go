@@ -45,7 +45,7 @@ func AppendReply(dst []byte, index core.Index, r core.Result) []byte {
 	return append(append(dst, code...), r.Failure.Message...)
 }
 
-// AppendApplied is AppendReply for a result that is too large to be sent. It needs Call.Applies.
+// AppendApplied is AppendReply for a result that is too large to be sent.
 func AppendApplied(dst []byte, index core.Index) []byte {
 	return append(binary.AppendUvarint(dst, uint64(index)), replyApplied)
 }

@@ -86,7 +86,7 @@ func (m *machine) keepLarge(commands []core.Entry, calls []engine.Call) {
 
 // forwardedReply returns the data of the reply to a forwarded command.
 func forwardedReply(c *engine.Call, result core.Result) []byte {
-	if c.Applies && len(result.Value) > maxSentResult {
+	if len(result.Value) > maxSentResult {
 		return engine.AppendApplied(nil, c.Index)
 	}
 	return engine.AppendReply(nil, c.Index, result)

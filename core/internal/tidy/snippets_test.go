@@ -16,7 +16,7 @@ var badSources = []struct {
 }{
 	{4, "constant", "", "package x\nconst a = core.FeatureLevel3", 1, "2: numbered level"},
 	{4, "number", "", "package x\nvar a = g.FeatureLevel < 3 || m.FeatureLevel() > 1", 2, "2: numb"},
-	{4, "feature", "", "package x\nvar a = core.FeatureLevel(g.FeatureLevel) < core.LevelKeys", 0, ""},
+	{4, "feature", "", "package x\nvar a = core.FeatureLevel(g.FeatureLevel) < core.LevelUndo", 0, ""},
 	{4, "unknown", "", "package x\nvar a = g.FeatureLevel == 0", 0, ""},
 	{4, "languages", "scripting/language.go", "package x\nconst a = core.FeatureLevel3", 0, ""},
 

@@ -28,7 +28,7 @@ func TestFindingsNameTheMoveThatFreesANode(t *testing.T) {
 	} {
 		h := newHosting()
 		for _, n := range h.nodes {
-			groupOf(&n).FeatureLevel = core.LevelParallelMoves
+			groupOf(&n).FeatureLevel = core.FeatureLevel7
 		}
 		h.nodes[1].Status.Memory = &core.MemoryStatus{UsedBytes: 640 << 20, LimitBytes: 1 << 30}
 		h.replica(0, 1).FullNode, h.replica(0, 1).LacksMemory = 2, true
