@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// CommandLister is a StateMachine whose later versions may add commands. The
-// group replicates which commands are enabled, and Apply gets no call of another. The leader
-// enables a command once every voter, and every learner that answers, has reported it. It suspends
-// the command while a voter answers without it.
+// CommandLister is a StateMachine whose later versions may add commands. The group replicates which
+// commands are enabled, and Apply gets no call of another. The leader enables a command once every
+// voter, and every learner that answers, has reported it. It suspends the command while a voter
+// answers without it.
 //
 // Both methods may be called from any goroutine, and their results never change.
 type CommandLister interface {

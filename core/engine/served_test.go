@@ -136,7 +136,8 @@ func TestNodeBesideAnOldMemberLeavesTheLeadToIt(t *testing.T) {
 
 		leader.restart(leader.engine.config, false)
 		for range 1000 {
-			if p.step(); first.leads() || second.leads() {
+			p.step()
+			if first.leads() || second.leads() {
 				t.Fatal("a new node leads")
 			}
 		}

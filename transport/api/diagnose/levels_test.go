@@ -50,7 +50,8 @@ func TestTransferIsAdvisedOnlyIfTheLeaderRefusesTheRaise(t *testing.T) {
 		if c.isSilent {
 			silent(w, 3)
 		}
-		if next := nextOfError(w, "not_upgraded"); strings.Contains(next, "cluster transfer 2") != c.want {
+		next := nextOfError(w, "not_upgraded")
+		if strings.Contains(next, "cluster transfer 2") != c.want {
 			t.Errorf("%s: got %q", name, next)
 		}
 	}

@@ -29,7 +29,7 @@ var fullNodes = []Mutant{
 	}, {
 		Name: "capacity: one node without memory refuses growth for all",
 		File: capacityPath + "admit_memory.go", Package: capacitysim, Violates: "growth",
-		Old: "return !r.byMajority || m.memory.isOverLimit(0) && !m.isExcluded", New: "return true",
+		Old: "return m.memory.isOverLimit(0) && !m.isExcluded", New: "return true",
 	}, {
 		Name: "capacity: a full machine refuses deletions",
 		File: capacityPath + "command.go", Package: capacitysim, Violates: "deletions",

@@ -39,12 +39,6 @@ var deploys = []Mutant{
 		Old:  "s.ofRejections && s.now.Crashes < leastOutage",
 		New:  "false",
 	}, {
-		Name: "push: a held timer stops it on every node",
-		File: "cli/script/health.go", Package: "cli/script",
-		Test: "TestHeldTimerCountsOnlyOnNodesThatCountNoRejections",
-		Old:  "r.Calls == nil || !r.Calls.HasRejections",
-		New:  "true",
-	}, {
 		Name: "push: a second run of migrate counts as harmless",
 		File: "scripting/internal/takeover/migrate.go", Package: "cli/script",
 		Test: "TestDeploysAgainstAModel",

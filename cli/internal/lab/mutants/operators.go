@@ -15,7 +15,7 @@ var operators = []Mutant{
 	}, {
 		Name: "operators: a drain before the first machine is not recorded",
 		File: "plugins/server/internal/machines/moves.go", Parts: "machines", Rule: "placement",
-		Old: "(a.Plan || s.FeatureLevel < core.LevelDirectory)", New: "true",
+		Old: "!isEnabled && a.Plan", New: "!isEnabled",
 	}, {
 		Name: "operators: placement ignores services",
 		File: "plugins/internal/placement/facts.go", Parts: "partial-service", Rule: "placement",

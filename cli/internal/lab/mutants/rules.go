@@ -12,8 +12,8 @@ var rules = []Mutant{
 		Name: "whole: the API binds the names of a command", Rule: "1 meaning",
 		Parts: "whole",
 		File:  "transport/api/httpapi/bind.go",
-		Old:   "case d.Language >= byname.CommandsFrom:\n\t\treturn true",
-		New:   "case d.Language >= byname.CommandsFrom:\n\t\treturn isQuery",
+		Old:   "d.Language >= byname.CommandsFrom || d.Language != 0 && isQuery",
+		New:   "d.Language != 0 && isQuery",
 	}, {
 		Name: "whole: a backup believes the node that it asks", Rule: "2 backups",
 		Parts: "whole",

@@ -85,8 +85,8 @@ var tables = []Mutant{
 	}, {
 		Name: "tables: sessions have no limit on a node", File: "core/session/keeper.go",
 		Test: "TestLeaderClosesTheSessionsOfWhoeverHoldsMost", Package: "core/session",
-		Old: "case k.replyBytes > k.maxReplies && k.hasMostReplies(l):",
-		New: "case false:",
+		Old: "k.replyBytes > k.maxReplies && k.hasMostReplies(k.loads[m])",
+		New: "false",
 	}, {
 		Name: "tables: one user takes the whole outbox", File: "scripting/internal/language/services.go",
 		Test: "TestUserHasAShareOfTheOutbox", Package: behaviour,

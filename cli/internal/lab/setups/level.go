@@ -108,7 +108,8 @@ func (r *raise) disturb(w *whole.World, live []core.NodeID) {
 		}
 	}
 	w.Pass(w.Between(0, 3*time.Second))
-	if w.Network.Heal(); kills {
+	w.Network.Heal()
+	if kills {
 		h.Start()
 	}
 }
