@@ -41,10 +41,17 @@ func output(t *testing.T, want exit.Code, words ...string) string {
 	return out.String()
 }
 
+// helps memoizes help, because several tests read that of every command.
+var helps = map[string]string{}
+
 // help returns the full help of a command, whose path begins with the program.
 func help(t *testing.T, path ...string) string {
 	t.Helper()
-	return output(t, exit.OK, append(slices.Clone(path), "--help-all")...)
+	key := strings.Join(path, " ")
+	if _, ok := helps[key]; !ok {
+		helps[key] = output(t, exit.OK, append(slices.Clone(path), "--help-all")...)
+	}
+	return helps[key]
 }
 
 func TestHelpIsShortAndSaysWhereTheRestIs(t *testing.T) {
