@@ -71,22 +71,22 @@ help: ## list the targets
 
 ##@ Test a change
 
-# The packages with quick tests. Those of the lab test the tools for whole clusters, and take minutes.
+# The packages with quick tests. Those of LAB run whole nodes or machines, and take minutes.
 QUICK = go list ./... | grep -vxF "$$(awk '/^[a-z]/ && $$2 == "all" { print "$(PACKAGE)/" $$1 }' .ci/slow)"
-LAB := $(PACKAGE)/cli/internal/lab
+LAB := ^$(PACKAGE)/((cli/internal/lab|plugins/sim)(/.*)?|plugins/server(/servertest)?|scripting/internal/behaviour)$$
 
 test: ## run the quick tests; Go skips the packages that have not changed
-	.ci/test quick $$($(QUICK) | grep -v '^$(LAB)/') $(LAB)/e2e
+	.ci/test quick $$($(QUICK) | grep -vE '$(LAB)')
 
-test-lab: ## run the quick tests of the lab, such as whole nodes in virtual time
-	.ci/test quick $$($(QUICK) | grep '^$(LAB)/' | grep -vx '$(LAB)/e2e')
+test-lab: ## run the quick tests of whole nodes and machines: the lab, the simulators, the server, scripts
+	.ci/test quick $$($(QUICK) | grep -E '$(LAB)')
 
 lint: ## gofmt, go vet, staticcheck
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt: $$unformatted"; exit 1; }
 	go vet -tags $(TAGS) ./...
 	go run $(STATICCHECK) -tags setup ./...
 
-test-slow: ## run the slow tests that .ci/slow lists: WITHOUT=directory of a package
+test-slow: ## run the slow tests that .ci/slow lists: WITHOUT=directory of a package SHARE=1/3
 	.ci/test slow $$(awk '/^[a-z]/ && $$1 != "$(WITHOUT)" { print "./" $$1 }' .ci/slow | sort -u)
 
 test-all: ## run the tests of test, test-lab and test-slow

@@ -1,3 +1,5 @@
+//go:build !quick
+
 package zoneinfo_test
 
 import (
@@ -86,13 +88,6 @@ func recorded(t *testing.T, release string) map[string]*samples {
 	output, err := io.ReadAll(r)
 	check(t, err)
 	return readZdump(t, string(output), 2050)
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // differing returns a time for each zone in which a machine disagrees with the samples.

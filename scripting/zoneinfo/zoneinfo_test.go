@@ -69,3 +69,10 @@ func TestInvalidSourceIsRefused(t *testing.T) {
 		t.Errorf("got %v for a file of text, want advice", err)
 	}
 }
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

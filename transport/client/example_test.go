@@ -1,3 +1,5 @@
+//go:build !quick
+
 package client_test
 
 import (

@@ -266,7 +266,8 @@ func checkTests(p *Package, report Report) {
 // the standard library, so a count of allocations would vary from run to run.
 func checkAllocations(p *Package, report Report) {
 	for _, f := range p.Files {
-		if bytes.HasPrefix(f.Source, []byte("//go:build !race\n")) {
+		if bytes.HasPrefix(f.Source, []byte("//go:build !race\n")) ||
+			bytes.HasPrefix(f.Source, []byte("//go:build !race && ")) {
 			continue
 		}
 		ast.Inspect(f.Syntax, func(n ast.Node) bool {
