@@ -58,14 +58,14 @@ func atLevel(t *testing.T, path string, level core.FeatureLevel) string {
 	return out.Name()
 }
 
-func TestRestoredClusterHasTheLevelOfTheOriginal(t *testing.T) {
+func TestRestoredClusterRaisesALowLevelAndKeepsItsKeys(t *testing.T) {
 	path := saved(t)
 	for _, level := range []core.FeatureLevel{core.FeatureLevel2, core.FeatureLevel3} {
 		c := server.Config{ID: 7, Dir: t.TempDir(), Cluster: "new"}
 		must(restoreForTest(t, c, atLevel(t, path, level)))
 		n := runForTest(t, c)
-		if got := n.incrWithKey(t, "a"); got != int64(2) || n.group().FeatureLevel != level {
-			t.Errorf("got %v and %+v, want level %d", got, n.group(), level)
+		if got := n.incrWithKey(t, "a"); got != int64(2) || n.group().FeatureLevel != core.ServedLevel {
+			t.Errorf("from level %d: got %v and %+v", level, got, n.group())
 		}
 		n.close(t)
 	}
