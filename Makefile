@@ -124,9 +124,8 @@ ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for scre
 ui-lint: ## check the types of the page at /ui, and lint it; needs tsc and eslint
 	cli/internal/lab/uitest/lint.sh
 
-# 9f3c3eb is 0.5, the last version without sessions and batches in HTTP.
 test-sdk: ## lint, pack, install and test the Python and JavaScript packages; .ci/run names what it needs
-	transport/sdk/test.sh 9f3c3eb
+	transport/sdk/test.sh $(lastword $(RELEASED))
 
 test-redis: ## compare replies with redis-server, run Redis clients and job queues; .ci/run names the packages
 	$(GOTEST) -timeout 15m -v -tags redis ./cli/internal/lab/rediscompare

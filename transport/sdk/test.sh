@@ -1,15 +1,25 @@
 #!/usr/bin/env bash
 # test.sh COMMIT: lints both packages, packs them, installs them without a network, and runs their
-# tests on nodes of this version and of a released one that has no batches. TIDELOCK_OLD may name
-# a directory with the programs of that version; RUN selects tests.
+# tests on nodes of this version, and through a rolling upgrade from a released one. TIDELOCK_OLD
+# may name a directory with the programs of that version; RUN selects tests.
 set -euo pipefail
 cd "$(dirname "$0")"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-export PYTHON=${PYTHON:-/usr/bin/python3} PYTHONDONTWRITEBYTECODE=1
+export PYTHON=${PYTHON:-/usr/bin/python3} CGO_ENABLED=0
+# Each run of Python and of mypy reuses what earlier ones have compiled, outside the source.
+export PYTHONPYCACHEPREFIX=$work/pycache MYPY_CACHE_DIR=$work/mypy
+unset PYTHONDONTWRITEBYTECODE
+
+# programs SOURCE DIR: builds the binary of a source, with the links that the tests call.
+programs() {
+	go build -C "$1" -buildvcs=false -o "$2/" ./cli/tidelock
+	ln -s tidelock "$2/raft-node"
+	ln -s tidelock "$2/raft-client"
+}
 
 echo "flake8, mypy"
-(cd python && flake8 && mypy --cache-dir "$work/mypy" backend.py tidelock tests)
+(cd python && flake8 && mypy backend.py tidelock tests)
 
 echo "tsc, eslint" # which reads no TypeScript, so it gets what tsc makes of it
 tsc --project javascript --target es2019 --outDir "$work/lint"
@@ -34,11 +44,10 @@ cp python/tests/*.py javascript/test/* "$work"
 	cd "$work"
 	echo '{}' >package.json
 	npm install --offline --silent --no-audit --cache npm ./tidelock-1.2.3-rc1.tgz
-	cp types.ts types.mts && cp types.ts types.cts
-	tsc --noEmit --strict --target es2020 --module node16 types.mts types.cts
-	cp testing.ts testing.mts && cp testing.ts testing.cts
-	tsc --noEmit --strict --target es2020 --module node16 testing.mts testing.cts
-	tsc --noEmit --strict --target es2020 --moduleResolution node testing.ts
+	for kind in mts cts; do cp types.ts types.$kind && cp testing.ts testing.$kind; done
+	check=(tsc --noEmit --strict --skipDefaultLibCheck --target es2020)
+	"${check[@]}" --module node16 {types,testing}.{mts,cts}
+	"${check[@]}" --moduleResolution node testing.ts
 	for platform in browser node; do
 		esbuild types.ts --bundle --platform=$platform --log-level=warning --outfile=bundle.js \
 			--external:react
@@ -52,14 +61,15 @@ cp ../../cli/internal/lab/fleet/follow.py "$work/callers"
 	cd "$work"
 	flake8 callers
 	PYTHONPATH=site mypy --strict --python-version 3.8 callers/*.py
-	tsc --strict --target es2019 --lib es2020,dom --moduleResolution node --outDir lint/callers callers/*.ts
+	tsc --strict --skipDefaultLibCheck --target es2019 --lib es2020,dom --moduleResolution node \
+		--outDir lint/callers callers/*.ts
 	NODE_PATH=/usr/share/nodejs eslint --format unix lint/callers
 )
 
 echo "examples/shop, and the load of make soak"
 mkdir "$work/shop"
 cp ../../examples/shop/*.* ../../cli/internal/lab/soak/load/* "$work/shop"
-CGO_ENABLED=0 go build -o "$work/bin/" ../../cli/tidelock
+programs ../.. "$work/bin"
 (
 	cd "$work/shop"
 	PATH=$work/bin:$PATH ./build.sh "$work"
@@ -84,10 +94,10 @@ cd ../..
 if [ -z "${TIDELOCK_OLD:-}" ]; then
 	echo "build $1"
 	export TIDELOCK_OLD=$work/old
-	mkdir "$work/source" "$TIDELOCK_OLD"
+	mkdir "$work/source"
 	flags=$(.ci/released "$1" "$work/source")
-	(cd "$work/source" &&
-		CGO_ENABLED=0 GOFLAGS=$flags go build -o "$TIDELOCK_OLD" ./cli/raft-node ./cli/raft-client)
+	GOFLAGS=$flags programs "$work/source" "$TIDELOCK_OLD"
 fi
-TIDELOCK_SDK=$work go test -count=1 -vet=off -timeout 60m -tags sdk -run "^TestSDK${RUN:-}" \
+export TIDELOCK_SDK=$work E2E_PROGRAMS=$work/bin
+go test -count=1 -vet=off -timeout 60m -tags sdk -run "^TestSDK${RUN:-}" \
 	./cli/internal/lab/e2e ./cli/internal/types

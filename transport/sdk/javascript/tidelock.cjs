@@ -302,7 +302,7 @@ function historyIn(refusal) {
   return id ? { id } : void 0;
 }
 var Choice = class {
-  /** all returns no nodes if requests go by fetch: an older node allows a page no such header. */
+  /** all returns no nodes if requests go by fetch: a proxy may allow a page no such header. */
   constructor(all, closed) {
     this.all = all;
     this.closed = closed;
@@ -415,13 +415,13 @@ function choose(own, votes, silent) {
   const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
   if (!best)
     return own;
-  const [most, old] = [count(votes, best), votes.filter((vote) => !vote).length];
+  const [most, untold] = [count(votes, best), votes.filter((vote) => !vote).length];
   if (ranked.some((other) => other.id !== best.id && count(votes, other) === most))
     return own;
   const hasAncestor = stated.some(({ id }) => descends(best, id));
   if (own.id === NO_HISTORY.id)
-    return hasAncestor || most >= old ? best : own;
-  return related.length > 0 || most > old + silent ? best : own;
+    return hasAncestor || most >= untold ? best : own;
+  return related.length > 0 || most > untold + silent ? best : own;
 }
 function isSettled(own, votes) {
   const candidates = own.id === NO_HISTORY.id ? votes.filter(isKnown) : [own];
@@ -1127,8 +1127,6 @@ function outcomeOfResponse({ status, headers }, body) {
     return "unknown";
   return status === 422 ? "refused" : "declined";
 }
-var lacksRoute = (status, body) => ["404 no_route", "501 no_sessions"].includes(`${status} ${body.error}`);
-var mayHideRoute = (status) => status === 404 || status === 405;
 function ofBatch(problem) {
   const isOfNode = problem.isTransient || OF_BATCHES.includes(`${problem.status} ${problem.error}`);
   return isOfNode ? problem : problem.with({ outcome: "unknown" });
@@ -1249,13 +1247,11 @@ var Problem = class {
     this.outcome = outcome;
     this.status = status;
     this.retryAfter = 0;
-    /** The request can be repeated at once, as version 0.5 takes it. */
-    this.lacksRoute = false;
     /** The session is gone. No copy of the command was applied in so many seconds, or will be. */
     this.unappliedSeconds = 0;
     /** A connection has broken that had been idle for long. That says nothing about the node. */
     this.wasIdle = false;
-    /** A proxy has not found the route. */
+    /** A proxy has not found the route. It may do so for a moment only. */
     this.isHidden = false;
     /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
     this.isBlocked = false;
@@ -1293,7 +1289,7 @@ var Problem = class {
   }
   /** Whether the next attempt has another form, node or connection, and can follow at once. */
   get isDetour() {
-    return this.lacksRoute || this.hasMoved || this.wasIdle || this.isOfSharing;
+    return this.hasMoved || this.wasIdle || this.isOfSharing;
   }
   /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
   get isOversize() {
@@ -1335,22 +1331,24 @@ async function problemOf(reply) {
   const body = status >= 400 ? errorIn(await reply.text(), status) : void 0;
   const retryAfter = Number(/^\d{1,9}$/.exec(headers.get("Retry-After") ?? "") ?? 0);
   if (status === 413 && body?.error !== "too_large") {
-    const message = `${url}: the request is too large for a proxy; raise its limit, which is client_max_body_size in nginx`;
-    return new Problem("too_large", message, outcomeOfResponse(reply), status);
+    const message2 = `${url}: the request is too large for a proxy; raise its limit, which is client_max_body_size in nginx`;
+    return new Problem("too_large", message2, outcomeOfResponse(reply), status);
   }
   const [outcome, rejectsToken] = [outcomeOfResponse(reply, body), status === 401];
   if (!body) {
-    const message = `${url}: a proxy has answered ${status}`;
-    return new Problem("no_answer", message, outcome).with({
-      retryAfter,
-      rejectsToken,
-      isHidden: mayHideRoute(status),
-      isBlocked: status === 403
-    });
+    const [isHidden, isBlocked] = [status === 404 || status === 405, status === 403];
+    const remedy = isHidden ? "; it must pass all routes below /v1" : "";
+    const message2 = `${url}: a proxy has answered ${status}${remedy}`;
+    const problem2 = new Problem("no_answer", message2, outcome);
+    return problem2.with({ retryAfter, rejectsToken, isHidden, isBlocked });
   }
-  const problem = new Problem(body.error, body.message ?? "", outcome, status);
+  let message = body.message ?? "";
+  if (status === 404 && body.error === "no_route") {
+    message = `${url}: ${message}; check the URL, and that the node runs Tidelock 0.9 or later`;
+  }
+  const problem = new Problem(body.error, message, outcome, status);
   const wrongUrl = OF_SETTINGS.includes(`${status} ${body.error}`) ? url : void 0;
-  return problem.with({ retryAfter, rejectsToken, wrongUrl, lacksRoute: lacksRoute(status, body) });
+  return problem.with({ retryAfter, rejectsToken, wrongUrl });
 }
 function errorIn(text, status) {
   try {
@@ -1640,7 +1638,7 @@ var Lane = class {
     this.machine = machine;
     this.account = account;
     this.flights = /* @__PURE__ */ new Set();
-    /** Its node has no batches. */
+    /** Each of its calls has its own request. */
     this.isSingle = false;
     /** Its requests last until something happens, so no other waits for them. */
     this.isWaiting = false;
@@ -1701,9 +1699,9 @@ var Queue = class extends Lane {
   }
 };
 var Singles = class extends Queue {
-  constructor(road, machine, isWaiting, account) {
-    super(road, "", machine, account);
-    this.isWaiting = isWaiting;
+  /** One machine creates and drops all others, so these lanes share an account. */
+  constructor(road, machine) {
+    super(road, "", machine, "");
     this.isSingle = true;
   }
   hasSlot() {
@@ -2387,11 +2385,11 @@ var Uploads = class {
 };
 
 // src/nodes.ts
-var OLD_SECONDS = 60;
 var RECHECK_SECONDS = 1;
 var PROBE_SECONDS = 2;
 var SHARED_SECONDS = 60;
 var ALONE_SECONDS = 600;
+var SPLIT_SECONDS = 60;
 var LEADERLESS_ERRORS = ["unavailable", "timeout"];
 var Node = class {
   /**
@@ -2422,12 +2420,7 @@ var Node = class {
     this.sharedUntil = 0;
     this.recheckAt = 0;
     this.unnamedUntil = 0;
-    this.oldUntil = 0;
-    this.unorderedUntil = 0;
     this.unmixedUntil = 0;
-    /** It has served a route that version 0.5 lacks. */
-    this.wasNew = false;
-    this.timesHidden = 0;
   }
   /** Whether it would refuse the client's requests, by its last answer. */
   get isStranger() {
@@ -2437,7 +2430,7 @@ var Node = class {
   get isShared() {
     return now() < this.sharedUntil;
   }
-  /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
+  /** Whether a request may state a machine's history. A proxy may allow a page no such header. */
   get takesHistory() {
     return this.history !== void 0 || isOnNode(this.fetcher);
   }
@@ -2450,33 +2443,19 @@ var Node = class {
     const found = this.address?.found;
     return found ? `${this.url}${path} at ${found.address}` : this.url + path;
   }
-  /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
-  get isOld() {
-    return now() < this.oldUntil;
-  }
-  markOld() {
-    this.oldUntil = now() + OLD_SECONDS;
-  }
-  /** Whether it knows no ordered sessions, as version 0.6 does. */
-  get lacksOrder() {
-    return now() < this.unorderedUntil;
-  }
-  markUnordered() {
-    this.unorderedUntil = now() + OLD_SECONDS;
-  }
-  /** Whether the streams of a request may have their own tokens, as after version 0.6. */
+  /** Whether the streams of a request may have their own tokens. A proxy may object. */
   get mayMix() {
     return now() >= this.unmixedUntil;
   }
   markUnmixed() {
-    this.unmixedUntil = now() + OLD_SECONDS;
+    this.unmixedUntil = now() + SPLIT_SECONDS;
   }
-  /** Whether the streams of a request may name their machines, as after version 0.6. */
+  /** Whether the streams of a request may name their machines. A proxy may object. */
   get mayName() {
-    return now() >= this.unnamedUntil && !this.isOld;
+    return now() >= this.unnamedUntil;
   }
   markUnnamed() {
-    this.unnamedUntil = now() + OLD_SECONDS;
+    this.unnamedUntil = now() + SPLIT_SECONDS;
   }
   /** Whether the batches of several users may share a request. */
   get mayShare() {
@@ -2519,27 +2498,8 @@ var Node = class {
     const request = { method: "POST", machine: "", path: "/batch", body: "", headers, seconds };
     return this.transfer({ ...request, ...changes }, signal, problemOf);
   }
-  /**
-   * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
-   * the newer routes again and again, from the start: single calls have no order.
-   */
-  send(request, signal, read) {
-    if (this.wasNew)
-      return this.sendToCluster(request, signal, read);
-    const isNew = /^\/(sessions|batch|streams)/.test(request.path);
-    return this.sendToCluster(request, signal, async (reply) => {
-      this.wasNew || (this.wasNew = isNew && reply.status === 200);
-      const got = await read(reply);
-      if (!(got instanceof Problem && got.isHidden) || this.wasNew)
-        return got;
-      if (isNew)
-        return got.with({ lacksRoute: ++this.timesHidden > 1 });
-      this.oldUntil = this.timesHidden = 0;
-      return got;
-    });
-  }
   /** Sends a request that only a node of the client's cluster runs. */
-  async sendToCluster(request, signal, read, mayRepeat = true) {
+  async send(request, signal, read, mayRepeat = true) {
     const { choice } = this;
     const history = choice.wantedAt(this);
     let [isStopped, isRefused] = [false, false];
@@ -2556,11 +2516,11 @@ var Node = class {
     if (!(got instanceof Problem) || got.hasMoved)
       return got;
     if (isStopped)
-      return this.sendToCluster(request, signal, read);
+      return this.send(request, signal, read);
     if (!isRefused)
       return got;
     if (mayRepeat && await choice.accepts(this, signal)) {
-      return this.sendToCluster(request, signal, read, false);
+      return this.send(request, signal, read, false);
     }
     const message = `${this.describe("")}: ${got.message}`;
     return got.with({ message, otherAddresses: choice.others });
@@ -2836,13 +2796,10 @@ function checkedName(name) {
   return name;
 }
 var duration = (seconds) => `${Math.ceil(1e3 * seconds)}ms`;
-function headersFor(token, attempt, reading = {}) {
+function headersFor(token, attempt) {
   const headers = { "Raft-Timeout": duration(attempt), "X-Request-Id": randomId() };
   if (token)
     headers.Authorization = `Bearer ${token}`;
-  for (const [name, value] of Object.entries(reading)) {
-    headers[`Raft-${name.replace("_", "-")}`] = String(value);
-  }
   return headers;
 }
 
@@ -2917,12 +2874,10 @@ var Exchange = class {
     /** Of the last response. */
     this.origin = { sent: 0 };
   }
-  /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
-  async openSession(replaces2) {
-    const ordered = this.node.lacksOrder ? void 0 : true;
-    const body = JSON.stringify({ replaces: replaces2?.name, ordered });
-    const request = this.request("/sessions", body);
-    const got = await this.send(request, false, async (reply) => {
+  /** Asks for an ordered session. */
+  openSession(replaces2) {
+    const body = JSON.stringify({ replaces: replaces2?.name, ordered: true });
+    return this.send(this.request("/sessions", body), false, async (reply) => {
       if (reply.status !== 200)
         return problemOf(reply);
       const opened = JSON.parse(await reply.text());
@@ -2933,10 +2888,6 @@ var Exchange = class {
       const [idle, keep] = [opened.idle_ms / 1e3, (opened.keep_ms ?? opened.idle_ms) / 1e3];
       return new Session(opened.session, idle, opened.window, opened.ordered, keep);
     });
-    if (got instanceof Session || !ordered || got.error !== "malformed")
-      return got;
-    this.node.markUnordered();
-    return this.openSession(replaces2);
   }
   /** Resolves to whether the node has answered. */
   async closeSession(session) {
@@ -2997,25 +2948,8 @@ var Exchange = class {
       return void 0;
     });
   }
-  /** Sends a query, or a command with a key, as every version takes it. */
-  async single(call) {
-    if (call.kind === "manage")
-      return this.manage(call);
-    if (call.kind === "await")
-      return { value: true };
-    const path = `/${call.kind === "query" ? "queries" : "commands"}/${segment(call.name)}`;
-    const request = this.request(path, call.args, call.wait, call.reading);
-    if (call.key !== void 0)
-      request.headers["Idempotency-Key"] = call.key;
-    if (call.waitUntil !== void 0)
-      request.headers["Raft-Wait"] = duration(call.wait);
-    return this.send(request, call.isLocal, async (reply) => {
-      const answer2 = reply.status === 200 && decode(await reply.text());
-      return answer2 && "value" in answer2 && "index" in answer2 ? answer2 : problemOf(reply);
-    });
-  }
   /** Creates, finds or drops a machine. */
-  async manage({ name: method, args, key }) {
+  manage({ name: method, args, key }) {
     const path = method === "DELETE" ? `?id=${encodeURIComponent(args)}` : "";
     const machine = `/machines/${this.machine.name}`;
     const request = { ...this.request(path, method === "PUT" ? args : void 0), method, machine };
@@ -3029,11 +2963,7 @@ var Exchange = class {
           throw new Error("the answer is not that of a node");
         return { value };
       }
-      const problem = await problemOf(reply);
-      if (problem.status !== 404 || problem.error !== "no_route")
-        return problem;
-      const message = `${this.node.describe("")}: creating and dropping machines needs a node of version 0.7 or later`;
-      return problem.with({ message, wrongUrl: reply.url });
+      return problemOf(reply);
     });
   }
   /** Sends a request, and records what the response says about the machine. */
@@ -3051,8 +2981,8 @@ var Exchange = class {
       machine.noteError(sent, got);
     return got;
   }
-  request(path, body, wait = 0, reading) {
-    const headers = headersFor(this.token, this.attempt, reading);
+  request(path, body, wait = 0) {
+    const headers = headersFor(this.token, this.attempt);
     const machine = this.machine.path;
     return { method: "POST", machine, path, body, headers, seconds: this.attempt + 1 + wait };
   }
@@ -3737,8 +3667,14 @@ var Dispatcher = class {
   end(call) {
     if (call.kind !== "command")
       return;
-    const { machine } = call;
-    this.leaveOrder(call);
+    const { machine, sequence } = call;
+    if (sequence) {
+      call.sequence = void 0;
+      sequence.remove(call);
+      this.scheduleLate(sequence);
+    } else {
+      this.entranceOf(call).end(call);
+    }
     if (--this.entranceOf(call).commands > 0 || machine.isOwn)
       return;
     this.entrances.delete(machine.name);
@@ -3818,18 +3754,10 @@ var Dispatcher = class {
     }
     return entrance;
   }
-  leaveOrder(call) {
-    const { sequence } = call;
-    if (!sequence)
-      return this.entranceOf(call).end(call);
-    call.sequence = void 0;
-    sequence.remove(call);
-    this.scheduleLate(sequence);
-  }
   /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
   enter(attempt, user) {
     const node = this.nodeFor(attempt.call);
-    const lane = attempt.lane = this.laneFor(attempt, user, node);
+    const lane = attempt.lane = this.laneFor(attempt, user);
     attempt.queuedAt = now();
     lane.add(attempt);
     const seeksCompany = this.senders.areSeveral && !lane.isSingle && !lane.isWaiting;
@@ -3840,16 +3768,10 @@ var Dispatcher = class {
     else
       this.schedule(lane);
   }
-  laneFor({ call, token }, user, node) {
+  laneFor({ call, token }, user) {
     const { machine } = call;
     if (call.kind === "manage") {
-      return this.laneOf(machine, "manage", "", (road) => new Singles(road, machine, false, ""));
-    }
-    if (!call.ticket && node.isOld) {
-      if (call.kind === "command")
-        this.leaveOrder(call);
-      const waits = call.waitUntil !== void 0;
-      return this.laneOf(machine, `single ${waits}`, "", (r) => new Singles(r, machine, waits));
+      return this.laneOf(machine, "manage", "", (road) => new Singles(road, machine));
     }
     if (call.kind === "command") {
       const make = (road) => new Sequence(road, user, machine);
@@ -3997,16 +3919,9 @@ var Dispatcher = class {
     if (isProgress(problem) && !isShared)
       this.slots.noteAnswer(first.lane, first);
     const isFaulty = problem.isTransient || problem.outcome === "unknown" || problem.wrongUrl !== void 0;
-    if (problem.lacksRoute)
-      node.markOld();
-    const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
-    if (isStranded)
-      problem = problem.with({ status: 0, lacksRoute: false });
     if (this.window.isLoneUpload(first))
       problem = problem.with({ uploadBegan: first.began });
-    const isOfForm = problem.lacksRoute || problem.isOversize || problem.isOfSharing;
-    const blamesNode = isFaulty && !isOfForm;
-    if (isStranded || blamesNode) {
+    if (isFaulty && !problem.isOversize && !problem.isOfSharing) {
       this.nodes.leave(node, first.lane.machine, problem, attempts[0]?.call.isLocal);
     }
     for (const attempt of attempts) {
@@ -4021,16 +3936,14 @@ var Dispatcher = class {
   /** Resolves to the problem of the attempts that it has not answered. */
   async send(trip, exchange) {
     const { node, first, isShared } = trip;
-    const [single2] = first.lane.isSingle ? first.attempts : [];
-    if (single2) {
-      if (needsTicket(single2))
-        single2.call.key = `${OWN_KEY}key:${randomId()}`;
-      if (!markSent(single2))
+    const [single] = first.lane.isSingle ? first.attempts : [];
+    if (single) {
+      if (!markSent(single))
         return void 0;
-      const got = await exchange.single(single2.call);
+      const got = await exchange.manage(single.call);
       if (got instanceof Problem)
-        return got.with({ lacksRoute: false });
-      this.deliver(single2, got, exchange);
+        return got;
+      this.deliver(single, got, exchange);
       return void 0;
     }
     while (!isShared && !this.owners.number(first, node)) {
@@ -4251,8 +4164,6 @@ var Hub = class {
   /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
   find(s, owner) {
     const node = s.node ?? this.nodes.of(s.machine);
-    if (node.isOld)
-      return newGroup(s.machine, true);
     const mayMix = !isBrowser && node.mayMix && owner !== s.refused;
     const groups = [...this.groups].filter((g) => (g.node ?? node) === node && (g.machine?.name === s.machine.name || isBrowser && this.mayName(g.node ?? s.node)));
     const fits = (g) => hasRoom2(g, s.length, [owner], mayMix);
@@ -4262,7 +4173,7 @@ var Hub = class {
     const other = mayMix && groups.length >= UNMIXED_GROUPS ? groups.find(fits) : void 0;
     if (other)
       this.groups.delete(other);
-    return other ?? newGroup(s.machine, false);
+    return other ?? newGroup(s.machine);
   }
   /** Reports whether a node, by default any, takes a named group. */
   mayName(node) {
@@ -4281,7 +4192,7 @@ var Hub = class {
     const due = groups.find((g) => !g.connection && (isShort || hasOwner(g, owner)) && fits(g));
     if (due)
       return due;
-    return isShort ? this.merge(groups.filter(fits), s, owner, mayMix) : newGroup(void 0, false);
+    return isShort ? this.merge(groups.filter(fits), s, owner, mayMix) : newGroup(void 0);
   }
   /**
    * Moves the streams of some groups, the oldest first, into a new one that has room for another.
@@ -4291,7 +4202,7 @@ var Hub = class {
    * Greedy-Dual of Mathieu and others, "Competitive data-structure dynamization".
    */
   merge(groups, s, owner, mayMix) {
-    const merged = newGroup(void 0, false);
+    const merged = newGroup(void 0);
     const gain = Math.max(0, Math.min(...groups.map((g) => g.members.size - g.credit)));
     let isDue = false;
     for (const group of groups) {
@@ -4391,22 +4302,15 @@ var Hub = class {
         const got = await problemOf(reply);
         if (c.limit.signal.aborted)
           return got;
-        const isStranger = reply.status === 401 && got.outcome === "declined";
-        if (isNamed && ([403, 404, 405].includes(reply.status) || isStranger)) {
+        if (isNamed && [403, 404, 405].includes(reply.status)) {
           this.split(group, c, () => node.markUnnamed());
         }
         return got;
       }
-      await events(reply, (fields, data) => {
-        const message = group.isSingle ? single(fields, data, request) : decode(data);
-        if (isNamed && refuses(message, "machine")) {
-          this.split(group, c, () => node.markUnnamed());
-        } else if (owner === void 0 && refuses(message, "token")) {
-          this.split(group, c, () => node.markUnmixed());
-        }
+      await events(reply, (data) => {
         if (c.limit.signal.aborted)
           return;
-        this.deliver(group, c, message, data.length);
+        this.deliver(group, c, decode(data), data.length);
         if (!c.limit.signal.aborted)
           group.claim?.renew(node.url);
         this.giveWay(group);
@@ -4415,13 +4319,9 @@ var Hub = class {
     });
     if (c.limit.signal.aborted)
       return;
-    if (group.isSingle)
-      problem = problem.with({ lacksRoute: false });
     if (problem.outcome === "unknown")
       problem = problem.with({ status: 0 });
-    if (problem.lacksRoute)
-      node.markOld();
-    else if (problem.isTransient || problem.wrongUrl !== void 0) {
+    if (problem.isTransient || problem.wrongUrl !== void 0) {
       for (const s of group.members.keys())
         this.leave(node, s, problem);
     }
@@ -4437,23 +4337,18 @@ var Hub = class {
         this.detach(s);
   }
   request(group, owner) {
-    const [s] = group.isSingle ? group.members.keys() : [];
-    const token = isBrowser ? group.token : owner ?? "";
-    const headers = headersFor(token, this.settings.attempt, s?.reading);
-    const machine = group.machine?.path ?? "";
-    const request = { method: "POST", machine, headers, seconds: this.settings.silence };
-    if (!s) {
-      const lines = [...group.members].map(([m, its]) => m.line(its === owner ? void 0 : its, !group.machine));
-      const body = lines.join("\n");
-      return { ...request, path: "/streams", body, firstSeconds: this.settings.attempt + 1 };
-    }
-    if (s.after)
-      headers["Last-Event-ID"] = s.after;
-    if (s.kind === "follow") {
-      return { ...request, path: `/queries/${segment(s.name)}?follow`, body: s.args };
-    }
-    const path = `/${s.kind.replace("_", "-")}/${encodeURIComponent(s.name)}`;
-    return { ...request, method: "GET", path };
+    const { attempt, silence } = this.settings;
+    const headers = headersFor(isBrowser ? group.token : owner ?? "", attempt);
+    const lines = [...group.members].map(([s, its]) => s.line(its === owner ? void 0 : its, !group.machine));
+    return {
+      method: "POST",
+      machine: group.machine?.path ?? "",
+      path: "/streams",
+      body: lines.join("\n"),
+      headers,
+      seconds: silence,
+      firstSeconds: attempt + 1
+    };
   }
   deliver(group, c, message, length) {
     const hasChanged = group.isDue || group.members.size < c.members.length;
@@ -4493,15 +4388,15 @@ var Hub = class {
     this.plan(group, group.isDue ? GATHER_SECONDS : REST_SECONDS);
   }
 };
-function newGroup(machine, isSingle) {
+function newGroup(machine) {
   const [members, timers] = [/* @__PURE__ */ new Map(), /* @__PURE__ */ new Map()];
-  return { machine, credit: 0, token: "", isSingle, members, length: 0, isDue: false, timers };
+  return { machine, credit: 0, token: "", members, length: 0, isDue: false, timers };
 }
 var sizeOf = (groups) => groups.reduce((sum, g) => sum + g.members.size, 0);
 var hasOwner = (group, owner) => [...group.members.values()].includes(owner);
 function hasRoom2(group, length, added, mayMix) {
   const most = group.machine ? MAX_STREAMS : MAX_NAMED_STREAMS;
-  if (group.isSingle || group.members.size + added.length > most)
+  if (group.members.size + added.length > most)
     return false;
   const owners = [...added, ...group.members.values()];
   const isMixed = owners.some((other) => other !== owners[0]);
@@ -4510,7 +4405,6 @@ function hasRoom2(group, length, added, mayMix) {
   const tokens = isMixed ? owners.reduce((sum, t) => sum + t.length + ',"token":""'.length, 0) : 0;
   return group.length + length + tokens <= MAX_REQUEST_LENGTH;
 }
-var refuses = ({ event, message = "" }, member) => event === "end" && message.includes(`cannot have "${member}"`);
 function disconnect(group) {
   for (const timer of group.timers.values())
     clearTimeout(timer);
@@ -4518,30 +4412,18 @@ function disconnect(group) {
   group.connection?.limit.abort();
 }
 async function events(reply, take) {
-  const fields = /* @__PURE__ */ new Map();
+  let data = "";
   await reply.lines((lines) => {
     for (const line of lines) {
-      const colon = line.indexOf(": ");
-      if (colon > 0)
-        fields.set(line.slice(0, colon), line.slice(colon + 2));
+      if (line.startsWith("data: "))
+        data = line.slice("data: ".length);
       if (line)
         continue;
-      const data = fields.get("data");
       if (data)
-        take(fields, data);
-      fields.clear();
+        take(data);
+      data = "";
     }
   });
-}
-function single(fields, text, request) {
-  const data = decode(text);
-  const [id, event] = [fields.get("id"), fields.get("event")];
-  if (id === void 0) {
-    const status = data.error === "unauthenticated" ? 401 : 403;
-    return { ...data, stream: 0, id: "", event: "end", status };
-  }
-  const isOfWatch = event === void 0 && request.method === "GET";
-  return { ...isOfWatch ? { value: data } : data, stream: 0, id, event };
 }
 
 // src/identities.ts
@@ -4919,6 +4801,8 @@ var Feed = class {
     this.ownVersion = 0;
     /** How long a reader has waited for a valid token. */
     this.tokenSeconds = 0;
+    /** For so long, a proxy has not found the route of its first request. */
+    this.routeSeconds = 0;
     this.isRead = false;
     this.unreadUntil = 0;
     this.failures = 0;
@@ -5161,7 +5045,9 @@ var Feed = class {
     if (!isOfToken)
       this.tokenSeconds = 0;
     this.isLockedOut = this.tokenSeconds >= this.source.tokens.patience;
-    if (this.isLockedOut && !this.hasOnStatus)
+    const isOfRoute = problem.isHidden && !this.wasServed;
+    const lacksRoute = isOfRoute && this.routeSeconds >= this.source.tokens.patience;
+    if ((this.isLockedOut || lacksRoute) && !this.hasOnStatus)
       mayPass2 = false;
     if (!mayPass2)
       return this.end({ error: new Refused(problem) });
@@ -5170,6 +5056,7 @@ var Feed = class {
     const pause = problem.pause(++this.failures);
     if (isOfToken && this.isRead)
       this.tokenSeconds += pause;
+    this.routeSeconds = isOfRoute ? this.routeSeconds + pause : 0;
     await sleep(pause, [this.ended.signal]);
   }
   listen() {

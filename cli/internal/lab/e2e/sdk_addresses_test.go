@@ -42,7 +42,7 @@ func TestSDKUsesEachAddressOfAName(t *testing.T) {
 		"TIDELOCK_URL=" + a.urls[0], "TIDELOCK_OPEN_URL=" + a.urls[0], "TIDELOCK_TOKENS=",
 		"TIDELOCK_REMOVED_URL=http://" + removed.API,
 		"TIDELOCK_CUT_OFF_URL=" + withoutHistory(t, "http://"+alone.Node(1).API),
-		"TIDELOCK_OLD_URL=" + withoutHistory(t, a.urls[0]),
+		"TIDELOCK_BARE_URL=" + withoutHistory(t, a.urls[0]),
 		"TIDELOCK_FILTERED_URL=" + withKnownHeaders(t, a.urls[0]),
 		"TIDELOCK_FILTERED_OTHER_URL=" + withKnownHeaders(t, other.urls[0]),
 		"TIDELOCK_FILTERED_RESTORED_URL=" + withKnownHeaders(t, "http://"+restored.Node(1).API),
@@ -79,7 +79,7 @@ func withKnownHeaders(t *testing.T, node string) string {
 	return server.URL
 }
 
-// withoutHistory returns a URL at which a node neither checks nor states its history, as in 0.7.
+// withoutHistory returns the URL of a proxy that drops the header Raft-History in both directions.
 func withoutHistory(t *testing.T, node string) string {
 	proxy := passTo(node)
 	proxy.ModifyResponse = func(r *http.Response) error {

@@ -37,8 +37,9 @@ type crowd struct {
 	afterRefusal func(t *testing.T, token string) // may be nil
 }
 
-func startCrowd(t *testing.T, p *Programs, users int) crowd {
-	c := crowd{app: app{Cluster: p.Cluster(t, 1, "--script", fileWith(t, "crowd.lua", crowdScript))}}
+func startCrowd(t *testing.T, users int) crowd {
+	script := fileWith(t, "crowd.lua", crowdScript)
+	c := crowd{app: app{Cluster: programs.Cluster(t, 1, "--script", script)}}
 	c.Leader(t)
 	c.urls = []string{"http://" + c.Node(1).API}
 	connected, err := client.New(client.Config{Endpoints: []string{c.Node(1).API}})
@@ -92,7 +93,7 @@ func (c crowd) check(t *testing.T, url string, fewestFiles, mostFiles int) {
 
 func TestSDKSharesConnectionsBetweenUsers(t *testing.T) {
 	const users, mostFiles = 999, 20
-	c := startCrowd(t, programs, users)
+	c := startCrowd(t, users)
 	gateway := fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
 	programs.Start(t, c.Dir, "tidelock", "gateway", "--listen", gateway, "--nodes", c.Endpoints()).
 		WaitFor(t, "gateway is running")
@@ -102,7 +103,7 @@ func TestSDKSharesConnectionsBetweenUsers(t *testing.T) {
 
 // TestSDKRetriesARefusedTokenAlone, so that the streams of other users keep their requests.
 func TestSDKRetriesARefusedTokenAlone(t *testing.T) {
-	c := startCrowd(t, programs, 40)
+	c := startCrowd(t, 40)
 	var headers sync.Map
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		headers.Store(r.Header.Get("Authorization"), true)
@@ -120,30 +121,19 @@ func TestSDKRetriesARefusedTokenAlone(t *testing.T) {
 	c.check(t, proxy.URL, 1, 20)
 }
 
-// TestSDKGivesEachTokenAConnectionIfItMust has the answers of version 0.6 to a line with a token.
+// TestSDKGivesEachTokenAConnectionIfItMust, because a proxy refuses tokens in a body.
 func TestSDKGivesEachTokenAConnectionIfItMust(t *testing.T) {
 	const users = 40
-	c := startCrowd(t, programs, users)
-	for name, refuse := range map[string]func(http.ResponseWriter){
-		"request": func(w http.ResponseWriter) { w.WriteHeader(http.StatusUnauthorized) },
-		"line": func(w http.ResponseWriter) {
-			w.Header().Set("Content-Type", "text/event-stream")
-			fmt.Fprint(w, `data: {"stream":0,"event":"end","error":"malformed","status":400,`+
-				`"message":"a line with follow cannot have \"token\", but args"}`+"\n\n")
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				body, _ := io.ReadAll(r.Body)
-				r.Body = io.NopCloser(bytes.NewReader(body))
-				if bytes.Contains(body, []byte(`"token"`)) {
-					refuse(w)
-				} else {
-					passTo(c.urls[0]).ServeHTTP(w, r)
-				}
-			}))
-			t.Cleanup(func() { old.CloseClientConnections(); old.Close() })
-			c.check(t, old.URL, users, 2*users)
-		})
-	}
+	c := startCrowd(t, users)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		if bytes.Contains(body, []byte(`"token"`)) {
+			w.WriteHeader(http.StatusUnauthorized)
+		} else {
+			passTo(c.urls[0]).ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(func() { proxy.CloseClientConnections(); proxy.Close() })
+	c.check(t, proxy.URL, users, 2*users)
 }

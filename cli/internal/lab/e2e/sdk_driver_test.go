@@ -18,7 +18,7 @@ import (
 )
 
 // The tests of transport/sdk run in make test-sdk. It installs both packages and their drivers in
-// TIDELOCK_SDK, and builds version 0.5 in TIDELOCK_OLD.
+// TIDELOCK_SDK, and builds the last release in TIDELOCK_OLD.
 
 // drivers are the commands that carry out tasks with each client.
 var drivers = map[string][]string{
@@ -164,15 +164,6 @@ func (d *driver) expect(lines ...string) (last string) {
 func (d *driver) want(k task, lines ...string) string {
 	d.t.Helper()
 	return d.start(k).expect(append(lines, ".")...)
-}
-
-// oldPrograms returns those of version 0.5, which has no sessions, batches or shared streams.
-func oldPrograms() *Programs { return &Programs{os.Getenv("TIDELOCK_OLD")} }
-
-// eachVersion runs a test with the programs of this version and of 0.5.
-func eachVersion(t *testing.T, test func(*testing.T, *Programs)) {
-	t.Run("new", func(t *testing.T) { test(t, programs) })
-	t.Run("0.5", func(t *testing.T) { test(t, oldPrograms()) })
 }
 
 // eachClient runs a test with each client.

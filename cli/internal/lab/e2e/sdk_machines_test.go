@@ -17,8 +17,8 @@ type tenants struct {
 	variables []string
 }
 
-func startTenants(t *testing.T, p *Programs, nodes, machines int) tenants {
-	a := startApp(t, p, nodes)
+func startTenants(t *testing.T, nodes, machines int) tenants {
+	a := startApp(t, programs, nodes)
 	var names []string
 	for i := range machines {
 		names = append(names, fmt.Sprint("tenant-", i))
@@ -29,7 +29,6 @@ func startTenants(t *testing.T, p *Programs, nodes, machines int) tenants {
 	a.says(t, "role grant ann write --on-machine tenant-*"+asRoot, exit.OK, "OK")
 	a.says(t, "role grant bo write --on-machine "+names[0]+asRoot, exit.OK, "OK")
 	return tenants{a, []string{"TIDELOCK_URL=" + a.urls[0],
-		fmt.Sprint("TIDELOCK_HAS_ORDER=", p == programs),
 		"TIDELOCK_MACHINES=" + strings.Join(names, " "),
 		fmt.Sprintf("TIDELOCK_TOKENS=ann=%s bo=%s root=%s", tokens["ann"], tokens["bo"], tokens["root"]),
 	}}
@@ -50,7 +49,7 @@ func (c tenants) run(t *testing.T, part string, urls ...string) {
 }
 
 func TestSDKViewsShareAClient(t *testing.T) {
-	c := startTenants(t, programs, 3, 6)
+	c := startTenants(t, 3, 6)
 	t.Run("nodes", func(t *testing.T) { c.run(t, "views", c.urls...) })
 	t.Run("gateway", func(t *testing.T) { c.run(t, "views", c.startGateway(t)) })
 	t.Run("killed", func(t *testing.T) {
@@ -59,13 +58,8 @@ func TestSDKViewsShareAClient(t *testing.T) {
 	})
 }
 
-func TestSDKViewsWorkOnOlderNodes(t *testing.T) {
-	c := startTenants(t, oldPrograms(), 1, 3)
-	c.run(t, "views", c.urls...)
-}
-
 func TestSDKCreatesAndDropsMachines(t *testing.T) {
-	c := startTenants(t, programs, 3, 1)
+	c := startTenants(t, 3, 1)
 	t.Run("nodes", func(t *testing.T) { c.run(t, "changes", c.urls...) })
 	t.Run("gateway", func(t *testing.T) { c.run(t, "changes", c.startGateway(t)) })
 }

@@ -134,40 +134,27 @@ func lies(leaderless string) map[string]lie {
 	}
 }
 
-// butForNoRoute lets a node of 0.5 say what it is.
-func butForNoRoute(tell lie) lie {
-	return func(w http.ResponseWriter, r *http.Request, truth *httptest.ResponseRecorder) {
-		if truth.Code == http.StatusNotFound {
-			answering(truth.Code, truth.Body.String(), "Cache-Control", "no-store")(w, r, nil)
-		} else {
-			tell(w, r, truth)
-		}
-	}
-}
-
 func TestSDKIsNeverRefusedForAnAppliedCommand(t *testing.T) {
-	eachVersion(t, func(t *testing.T, p *Programs) {
-		a, alone := startApp(t, p, 1), p.newCluster(t, 3).Node(1)
-		alone.args = alone.flags()
-		alone.Restart(t)
-		other := newDriver(t, "node") // keys are valid in other processes and languages
-		eachClient(t, func(t *testing.T, client string) {
-			d := newDriver(t, client)
-			other.t = t
-			for name, tell := range lies("http://" + alone.API) {
-				liar := newRelay(t, butForNoRoute(tell), a.urls...).URL
-				add := a.add(client + name)
-				key := d.want(add.at(liar).using("timeout", 0), "Unknown")
-				other.want(add.with("key", key), "1")
-				d.want(add.with("key", key), "1")
-				d.want(add.at(liar, a.urls[0]), "2")
-				d.want(a.task("call", "refuse", "no").at(liar, a.urls[0]), "Refused no")
-				keyed := add.with("key", strings.ReplaceAll(client+name, " ", "-"))
-				d.want(keyed.at(liar).using("timeout", 0), "Unknown")
-				d.want(keyed, "3")
-				d.want(a.count(client+name), "3")
-			}
-		})
+	a, alone := startApp(t, programs, 1), programs.newCluster(t, 3).Node(1)
+	alone.args = alone.flags()
+	alone.Restart(t)
+	other := newDriver(t, "node") // keys are valid in other processes and languages
+	eachClient(t, func(t *testing.T, client string) {
+		d := newDriver(t, client)
+		other.t = t
+		for name, tell := range lies("http://" + alone.API) {
+			liar := newRelay(t, tell, a.urls...).URL
+			add := a.add(client + name)
+			key := d.want(add.at(liar).using("timeout", 0), "Unknown")
+			other.want(add.with("key", key), "1")
+			d.want(add.with("key", key), "1")
+			d.want(add.at(liar, a.urls[0]), "2")
+			d.want(a.task("call", "refuse", "no").at(liar, a.urls[0]), "Refused no")
+			keyed := add.with("key", strings.ReplaceAll(client+name, " ", "-"))
+			d.want(keyed.at(liar).using("timeout", 0), "Unknown")
+			d.want(keyed, "3")
+			d.want(a.count(client+name), "3")
+		}
 	})
 }
 

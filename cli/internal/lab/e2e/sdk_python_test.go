@@ -20,8 +20,8 @@ func oldestPython(t *testing.T) string {
 	return strings.TrimSpace(string(path))
 }
 
-// TestSDKInPython runs the tests in transport/sdk/python/tests, also on the oldest Python.
-// support.py there describes their nodes.
+// TestSDKInPython runs the tests in transport/sdk/python/tests on the oldest Python, and on
+// the usual one those that depend most on the interpreter. support.py there describes their nodes.
 func TestSDKInPython(t *testing.T) {
 	certs := makeCertificates(t)
 	flags := append(tlsFlags("api.tls", certs, "node-1"), "--script", appScript(t))
@@ -30,8 +30,8 @@ func TestSDKInPython(t *testing.T) {
 		"TIDELOCK_TLS_URL=https://" + programs.Cluster(t, 1, flags...).Node(1).API,
 		"TIDELOCK_CA=" + filepath.Join(certs, "ca.pem"),
 	}
-	run := func(t *testing.T, p *Programs, python string, tests ...string) {
-		a := startApp(t, p, 1)
+	run := func(t *testing.T, python string, tests ...string) {
+		a := startApp(t, programs, 1)
 		tokens := a.enableAccess(t, "ann", "bo")
 		line := append([]string{"TIDELOCK_URL=" + a.urls[0],
 			"TIDELOCK_TOKENS=ann=" + tokens["ann"] + " bo=" + tokens["bo"]}, common...)
@@ -42,17 +42,10 @@ func TestSDKInPython(t *testing.T) {
 			t.Errorf("%s has failed: %v", python, err)
 		}
 	}
-	tests := []string{
-		"test_time", "test_order", "test_users", "test_values", "test_growth", "test_process",
-		"test_views", "test_queues", "test_lone", "test_exceptions", "test_links", "test_shared",
-	}
-	t.Run("usual", func(t *testing.T) {
-		run(t, programs, python(), append(tests, "test_gevent")...)
-	})
+	both := []string{"test_values", "test_process", "test_exceptions"}
+	t.Run("usual", func(t *testing.T) { run(t, python(), append(both, "test_gevent")...) })
 	t.Run("oldest", func(t *testing.T) {
-		run(t, programs, oldestPython(t), append(tests, "test_client")...)
-	})
-	t.Run("0.5", func(t *testing.T) {
-		run(t, oldPrograms(), oldestPython(t), "test_order.Watches", "test_users")
+		run(t, oldestPython(t), append(both, "test_time", "test_order", "test_users", "test_growth",
+			"test_views", "test_queues", "test_lone", "test_links", "test_shared", "test_client")...)
 	})
 }

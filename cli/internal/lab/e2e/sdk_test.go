@@ -17,39 +17,37 @@ import (
 )
 
 func TestSDKCalls(t *testing.T) {
-	eachVersion(t, func(t *testing.T, p *Programs) {
-		a := startApp(t, p, 1)
-		eachClient(t, func(t *testing.T, client string) {
-			d, name := newDriver(t, client), client+" &+=é;:/\u2028"
-			add, count := a.add(name), a.count(name)
-			d.want(add, "1")
-			add.Args = object{"amount": 2, "name": name}
-			d.want(add.using("machine", core.DefaultMachine), "3")
-			d.want(a.task("call", "refuse", "sold_out"), "Refused sold_out")
-			d.want(a.task("call", "refuse", "waiting").with("wait", 3600), "Refused waiting")
-			d.want(a.task("call", "none"), "Refused unknown_command")
-			d.want(a.task("query", "../commands/add", name), "Refused")
-			d.want(add.using("machine", "none"), "Refused no_machine")
-			d.want(add.using("machine", "none").with("key", "k"), "Refused no_machine")
-			d.want(add.using("machine", ""), "invalid")
-			d.want(add.using("attempt", 61), "invalid attempt must be")
-			d.want(add.at("127.0.0.1:8101"), "invalid a URL has")
-			d.want(add.using("token", "tl.a\nb"), "Refused no_token")
+	a := startApp(t, programs, 1)
+	eachClient(t, func(t *testing.T, client string) {
+		d, name := newDriver(t, client), client+" &+=é;:/\u2028"
+		add, count := a.add(name), a.count(name)
+		d.want(add, "1")
+		add.Args = object{"amount": 2, "name": name}
+		d.want(add.using("machine", core.DefaultMachine), "3")
+		d.want(a.task("call", "refuse", "sold_out"), "Refused sold_out")
+		d.want(a.task("call", "refuse", "waiting").with("wait", 3600), "Refused waiting")
+		d.want(a.task("call", "none"), "Refused unknown_command")
+		d.want(a.task("query", "../commands/add", name), "Refused")
+		d.want(add.using("machine", "none"), "Refused no_machine")
+		d.want(add.using("machine", "none").with("key", "k"), "Refused no_machine")
+		d.want(add.using("machine", ""), "invalid")
+		d.want(add.using("attempt", 61), "invalid attempt must be")
+		d.want(add.at("127.0.0.1:8101"), "invalid a URL has")
+		d.want(add.using("token", "tl.a\nb"), "Refused no_token")
 
-			keyed := add.with("key", map[string]any{"python": 0, "node": false, "asyncio": "k"}[client])
-			d.want(keyed, "5")
-			d.want(keyed, "5")
-			keyed.Args = []any{name}
-			d.want(keyed, "Refused key_reused")
-			d.want(add.with("key", ""), "invalid an idempotency key is")
-			d.want(add.with("key", "заказ"), "invalid an idempotency key is")
+		keyed := add.with("key", map[string]any{"python": 0, "node": false, "asyncio": "k"}[client])
+		d.want(keyed, "5")
+		d.want(keyed, "5")
+		keyed.Args = []any{name}
+		d.want(keyed, "Refused key_reused")
+		d.want(add.with("key", ""), "invalid an idempotency key is")
+		d.want(add.with("key", "заказ"), "invalid an idempotency key is")
 
-			d.want(count.with("read", "stale").with("at_least", 2), "5")
-			d.want(count.with("read", "bounded").with("max_stale", 2.5), "5")
-			d.want(count.with("read", "fast"), "invalid read must be")
-			d.want(count.with("read", "stale").with("at_least", 1e9).using("attempt", 0.1).
-				using("timeout", 0), "Refused")
-		})
+		d.want(count.with("read", "stale").with("at_least", 2), "5")
+		d.want(count.with("read", "bounded").with("max_stale", 2.5), "5")
+		d.want(count.with("read", "fast"), "invalid read must be")
+		d.want(count.with("read", "stale").with("at_least", 1e9).using("attempt", 0.1).
+			using("timeout", 0), "Refused")
 	})
 }
 
@@ -80,53 +78,49 @@ func TestSDKPages(t *testing.T) {
 }
 
 func TestSDKCommandsWait(t *testing.T) {
-	eachVersion(t, func(t *testing.T, p *Programs) {
-		a := startApp(t, p, 1)
-		eachClient(t, func(t *testing.T, client string) {
-			d, relay := newDriver(t, client), newRelay(t, nil, a.urls...)
-			take := a.task("call", "take", client).at(relay.URL)
-			d.want(take, "null")
-			d.want(take.with("wait", 0.2), "null")
-			for i, k := range []task{take, take.with("key", client)} {
-				before := len(relay.seen("take"))
-				d.start(k.with("wait", 3600))
-				requests := map[bool]int{true: 2, false: 1}[p == programs] // the second awaits
-				Eventually(t, "the wait", func() bool { return len(relay.seen("take")) >= before+requests })
-				a.Node(1).http(t, "POST", "/v1/commands/offer", fmt.Sprintf("[%q,%d]", client, i))
-				d.expect(fmt.Sprint(i), ".")
-			}
-			d.want(take.with("key", client).with("wait", 1), "1")
-		})
+	a := startApp(t, programs, 1)
+	eachClient(t, func(t *testing.T, client string) {
+		d, relay := newDriver(t, client), newRelay(t, nil, a.urls...)
+		take := a.task("call", "take", client).at(relay.URL)
+		d.want(take, "null")
+		d.want(take.with("wait", 0.2), "null")
+		for i, k := range []task{take, take.with("key", client)} {
+			before := len(relay.seen("take"))
+			d.start(k.with("wait", 3600))
+			const requests = 2 // the second awaits
+			Eventually(t, "the wait", func() bool { return len(relay.seen("take")) >= before+requests })
+			a.Node(1).http(t, "POST", "/v1/commands/offer", fmt.Sprintf("[%q,%d]", client, i))
+			d.expect(fmt.Sprint(i), ".")
+		}
+		d.want(take.with("key", client).with("wait", 1), "1")
 	})
 }
 
 func TestSDKStreams(t *testing.T) {
-	eachVersion(t, func(t *testing.T, p *Programs) {
-		a := startApp(t, p, 1)
-		eachClient(t, func(t *testing.T, client string) {
-			d, name := newDriver(t, client), client+"/é&"
-			add := func() { a.Node(1).http(t, "POST", "/v1/commands/add", fmt.Sprintf("[%q]", name)) }
-			watch := a.task("watch", name)
-			watch.Count = 1
-			d.start(watch.with("status", true)).expect("online")
-			add()
-			id := d.expect(name+" 1", ".")
-			add()
-			add()
-			watch.Count = 2
-			d.want(watch.with("after", id), name+" 2", name+" 3")
-			d.want(watch.with("after", "a\nb"), "invalid after must be")
+	a := startApp(t, programs, 1)
+	eachClient(t, func(t *testing.T, client string) {
+		d, name := newDriver(t, client), client+"/é&"
+		add := func() { a.Node(1).http(t, "POST", "/v1/commands/add", fmt.Sprintf("[%q]", name)) }
+		watch := a.task("watch", name)
+		watch.Count = 1
+		d.start(watch.with("status", true)).expect("online")
+		add()
+		id := d.expect(name+" 1", ".")
+		add()
+		add()
+		watch.Count = 2
+		d.want(watch.with("after", id), name+" 2", name+" 3")
+		d.want(watch.with("after", "a\nb"), "invalid after must be")
 
-			watch.Verb, watch.Count = "watch_keys", 1
-			d.start(watch.with("status", true)).expect("online")
-			add()
-			d.expect("put "+name+" 4", ".")
+		watch.Verb, watch.Count = "watch_keys", 1
+		d.start(watch.with("status", true)).expect("online")
+		add()
+		d.expect("put "+name+" 4", ".")
 
-			d.want(a.task("follow", "none"), "Refused unknown_query")
-			d.start(a.task("follow", "below", name, 5)).expect("true")
-			add()
-			d.expect("Refused too_high", ".")
-		})
+		d.want(a.task("follow", "none"), "Refused unknown_query")
+		d.start(a.task("follow", "below", name, 5)).expect("true")
+		add()
+		d.expect("Refused too_high", ".")
 	})
 }
 
@@ -157,77 +151,71 @@ func TestSDKFollowsManyQueriesOnFewRequests(t *testing.T) {
 
 // TestSDKStreamsOutlastAnOutage, also if it is longer than the timeout, or a proxy refuses them.
 func TestSDKStreamsOutlastAnOutage(t *testing.T) {
-	eachVersion(t, func(t *testing.T, p *Programs) {
-		a := startApp(t, p, 1)
-		portal := newRelay(t, answering(403, `{"error":"forbidden"}`), "http://127.0.0.1:0")
-		follow := a.task("follow", "count", "n").at(a.urls[0], portal.URL).with("status", true)
-		var followers []*driver
-		for client := range drivers {
-			d := newDriver(t, client).start(follow.using("timeout", 0))
-			d.expect("online", "0")
-			followers = append(followers, d)
-		}
-		a.Node(1).Kill(t)
-		Eventually(t, "attempts", func() bool { return len(portal.seen("")) >= 2*len(drivers) })
-		a.Node(1).Restart(t)
-		for _, d := range followers {
-			d.expect("offline", "online")
-		}
-		a.Node(1).http(t, "POST", "/v1/commands/add", `["n"]`)
-		for _, d := range followers {
-			d.expect("1")
-		}
-	})
+	a := startApp(t, programs, 1)
+	portal := newRelay(t, answering(403, `{"error":"forbidden"}`), "http://127.0.0.1:0")
+	follow := a.task("follow", "count", "n").at(a.urls[0], portal.URL).with("status", true)
+	var followers []*driver
+	for client := range drivers {
+		d := newDriver(t, client).start(follow.using("timeout", 0))
+		d.expect("online", "0")
+		followers = append(followers, d)
+	}
+	a.Node(1).Kill(t)
+	Eventually(t, "attempts", func() bool { return len(portal.seen("")) >= 2*len(drivers) })
+	a.Node(1).Restart(t)
+	for _, d := range followers {
+		d.expect("offline", "online")
+	}
+	a.Node(1).http(t, "POST", "/v1/commands/add", `["n"]`)
+	for _, d := range followers {
+		d.expect("1")
+	}
 }
 
 // TestSDKStopsFollowingADroppedMachine, although another one takes its name at once.
 func TestSDKStopsFollowingADroppedMachine(t *testing.T) {
-	eachVersion(t, func(t *testing.T, p *Programs) {
-		a := startApp(t, p, 1)
-		a.says(t, "machine create shop --script kv", exit.OK, "OK")
-		var followers []*driver
-		for client := range drivers {
-			d := newDriver(t, client)
-			d.start(a.task("call", "put", "k", 77).using("machine", "shop")).next()
-			d.expect(".")
-			d.start(a.task("follow", "get", "k").using("machine", "shop")).expect("77")
-			followers = append(followers, d)
-		}
-		a.says(t, "machine drop shop --confirm shop", exit.OK, "OK")
-		a.says(t, "machine create shop --script kv", exit.OK, "OK")
-		for _, d := range followers {
-			d.expect("Refused no_machine")
-		}
-	})
+	a := startApp(t, programs, 1)
+	a.says(t, "machine create shop --script kv", exit.OK, "OK")
+	var followers []*driver
+	for client := range drivers {
+		d := newDriver(t, client)
+		d.start(a.task("call", "put", "k", 77).using("machine", "shop")).next()
+		d.expect(".")
+		d.start(a.task("follow", "get", "k").using("machine", "shop")).expect("77")
+		followers = append(followers, d)
+	}
+	a.says(t, "machine drop shop --confirm shop", exit.OK, "OK")
+	a.says(t, "machine create shop --script kv", exit.OK, "OK")
+	for _, d := range followers {
+		d.expect("Refused no_machine")
+	}
 }
 
 func TestSDKRenewsTokens(t *testing.T) {
-	eachVersion(t, func(t *testing.T, p *Programs) {
-		a := startApp(t, p, 1)
-		tokens := a.enableAccess(t, "python", "asyncio", "node", "next")
-		eachClient(t, func(t *testing.T, client string) {
-			d, file := newDriver(t, client), fileWith(t, "token", tokens[client]+"\n")
-			add, follow := a.add(client), a.task("follow", "count", client).with("status", true)
-			d.want(add, "Refused unauthenticated")
-			d.want(add.with("key", "k"), "Refused unauthenticated")
-			d.want(follow, "Refused unauthenticated")
-			d.want(add.using("token_file", file+".none").using("timeout", 0), "Refused no_token")
-			d.want(add.using("token_file", file), "1")
-			follower := newDriver(t, client).start(follow.using("token_file", file))
-			follower.expect("online", "1")
+	a := startApp(t, programs, 1)
+	tokens := a.enableAccess(t, "python", "asyncio", "node", "next")
+	eachClient(t, func(t *testing.T, client string) {
+		d, file := newDriver(t, client), fileWith(t, "token", tokens[client]+"\n")
+		add, follow := a.add(client), a.task("follow", "count", client).with("status", true)
+		d.want(add, "Refused unauthenticated")
+		d.want(add.with("key", "k"), "Refused unauthenticated")
+		d.want(follow, "Refused unauthenticated")
+		d.want(add.using("token_file", file+".none").using("timeout", 0), "Refused no_token")
+		d.want(add.using("token_file", file), "1")
+		follower := newDriver(t, client).start(follow.using("token_file", file))
+		follower.expect("online", "1")
 
-			root := fileWith(t, "root", tokens["root"])
-			renewed := a.says(t, "token create "+client+" --token-file "+root, exit.OK, "tl.")
-			id := fmt.Sprintf("%.6x", sha256.Sum256([]byte(tokens[client])))
-			a.says(t, "token revoke "+id+" --token-file "+root, exit.OK, "OK")
-			d.want(add.using("token", tokens["next"]), "2")
-			follower.expect("offline")
-			if err := os.Rename(fileWith(t, "next", renewed), file); err != nil {
-				t.Fatal(err)
-			}
-			follower.expect("online", "2")
-			d.want(add.using("token_file", file), "3")
-		})
+		root := fileWith(t, "root", tokens["root"])
+		renewed := a.says(t, "token create "+client+" --token-file "+root, exit.OK, "tl.")
+		id := fmt.Sprintf("%.6x", sha256.Sum256([]byte(tokens[client])))
+		a.says(t, "token revoke "+id+" --token-file "+root, exit.OK, "OK")
+		d.want(add.using("token", tokens["next"]), "2")
+		follower.expect("offline")
+		if err := os.Rename(fileWith(t, "next", renewed), file); err != nil {
+			t.Fatal(err)
+		}
+		follower.expect("online", "2")
+		d.want(add.using("token_file", file), "3")
 	})
 }
 
@@ -304,10 +292,11 @@ func TestSDKOutlivesTheLeader(t *testing.T) {
 	}
 }
 
+// TestSDKOutlivesARollingUpgrade also shows that the packages work with the last release.
 func TestSDKOutlivesARollingUpgrade(t *testing.T) {
 	for _, way := range []string{"direct", "balanced"} {
 		t.Run(way, func(t *testing.T) {
-			a := startApp(t, oldPrograms(), 3)
+			a := startApp(t, &Programs{os.Getenv("TIDELOCK_OLD")}, 3)
 			if way == "balanced" {
 				a.urls = []string{newRelay(t, nil, a.urls...).URL}
 			}
@@ -326,20 +315,18 @@ func TestSDKOutlivesARollingUpgrade(t *testing.T) {
 
 // TestSDKInItsLanguage runs each package's own tests of values, cancellation and concurrency.
 func TestSDKInItsLanguage(t *testing.T) {
-	eachVersion(t, func(t *testing.T, p *Programs) {
-		a := startApp(t, p, 1)
-		tokens := a.enableAccess(t, "ann", "bo")
-		variables := []string{"TIDELOCK_URL=" + a.urls[0],
-			"TIDELOCK_TOKENS=ann=" + tokens["ann"] + " bo=" + tokens["bo"]}
-		for _, words := range [][]string{
-			{python(), "test_client.py"}, {"node", "client.test.mjs"}, {"node", "streams.test.mjs"},
-		} {
-			line := append(append(variables, "timeout", "3m"), words...)
-			if output, err := inSDK(t, line...).CombinedOutput(); err != nil {
-				t.Errorf("%s: %v\n%s", words[1], err, output)
-			}
+	a := startApp(t, programs, 1)
+	tokens := a.enableAccess(t, "ann", "bo")
+	variables := []string{"TIDELOCK_URL=" + a.urls[0],
+		"TIDELOCK_TOKENS=ann=" + tokens["ann"] + " bo=" + tokens["bo"]}
+	for _, words := range [][]string{
+		{python(), "test_client.py"}, {"node", "client.test.mjs"}, {"node", "streams.test.mjs"},
+	} {
+		line := append(append(variables, "timeout", "3m"), words...)
+		if output, err := inSDK(t, line...).CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", words[1], err, output)
 		}
-	})
+	}
 }
 
 // TestSDKSendsRequestsOnNode runs the tests of the JavaScript package that need no node.
@@ -359,34 +346,4 @@ func TestSDKKeepsTimeInJavaScript(t *testing.T) {
 			t.Errorf("%s: %v\n%s", file, err, output)
 		}
 	}
-}
-
-// TestSDKRunsTheProgramsOfTheReleasedFiles, with only their addresses and import path changed.
-func TestSDKRunsTheProgramsOfTheReleasedFiles(t *testing.T) {
-	const dir = "testdata/released/9f3c3eb"
-	recorded := text(t, dir, "cluster.txt")
-	eachVersion(t, func(t *testing.T, p *Programs) {
-		closed := fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
-		config := fileWith(t, "node.ini", "[service.billing]\nurl = http://"+closed+"\n"+
-			"[webhook.github]\nscheme = body\nheader = x-signature\nmachines = club\n"+
-			"secret_file = "+fileWith(t, "secret", strings.Repeat("s", 32))+"\n")
-		a := startApp(t, p, 1, "--config", config)
-		a.says(t, "machine create club --script "+dir+"/club.lua", exit.OK, "OK")
-		token := a.enableAccess(t)["root"]
-		node := a.Node(1).API
-		moved := strings.NewReplacer("./tidelock.mjs", "tidelock", "127.0.0.1:22003", closed,
-			"127.0.0.1:22001", node, "127.0.0.1:22002", node, "127.0.0.1:22004", node)
-		for name, words := range map[string][]string{
-			"use.py": {python(), "-"}, "use.mjs": {"node", "--input-type=module"},
-		} {
-			command := inSDK(t, append([]string{"RAFT_TOKEN=" + token, "timeout", "2m"}, words...)...)
-			command.Stdin = strings.NewReader(moved.Replace(text(t, dir, "clients/"+name)))
-			_, want, _ := strings.Cut(recorded, name+"\n")
-			want, _, _ = strings.Cut(want, "\n> ")
-			want, _, _ = strings.Cut(want, "\n\n")
-			if got, err := command.CombinedOutput(); err != nil || string(got) != want+"\n" {
-				t.Errorf("%s: %v, got\n%s\nwant\n%s", name, err, got, want)
-			}
-		}
-	})
 }

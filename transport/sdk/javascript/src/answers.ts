@@ -2,8 +2,7 @@
 
 import { RedirectError } from "./http.js";
 import type { Reply } from "./nodes.js";
-import { type Outcome, lacksRoute, mayHideRoute } from "./outcomes.js";
-import { outcomeOfLine, outcomeOfLoss, outcomeOfResponse } from "./outcomes.js";
+import { type Outcome, outcomeOfLine, outcomeOfLoss, outcomeOfResponse } from "./outcomes.js";
 import { isHandshakeFault, isOfOtherAuthority, wasIdle } from "./platform.js";
 
 const MAX_BACKOFF_SECONDS = 2;
@@ -36,13 +35,11 @@ export class Problem {
   retryAfter = 0;
   /** The command has called wait, with this limit. */
   wait: number | undefined;
-  /** The request can be repeated at once, as version 0.5 takes it. */
-  lacksRoute = false;
   /** The session is gone. No copy of the command was applied in so many seconds, or will be. */
   unappliedSeconds = 0;
   /** A connection has broken that had been idle for long. That says nothing about the node. */
   wasIdle = false;
-  /** A proxy has not found the route. */
+  /** A proxy has not found the route. It may do so for a moment only. */
   isHidden = false;
   /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
   isBlocked = false;
@@ -94,7 +91,7 @@ export class Problem {
 
   /** Whether the next attempt has another form, node or connection, and can follow at once. */
   get isDetour(): boolean {
-    return this.lacksRoute || this.hasMoved || this.wasIdle || this.isOfSharing;
+    return this.hasMoved || this.wasIdle || this.isOfSharing;
   }
 
   /** Whether a whole request was too large, most likely for a proxy. That proves nothing. */
@@ -153,14 +150,19 @@ export async function problemOf(reply: Reply): Promise<Problem> {
   }
   const [outcome, rejectsToken] = [outcomeOfResponse(reply, body), status === 401];
   if (!body) {
-    const message = `${url}: a proxy has answered ${status}`;
-    return new Problem("no_answer", message, outcome).with({
-      retryAfter, rejectsToken, isHidden: mayHideRoute(status), isBlocked: status === 403,
-    });
+    const [isHidden, isBlocked] = [status === 404 || status === 405, status === 403];
+    const remedy = isHidden ? "; it must pass all routes below /v1" : "";
+    const message = `${url}: a proxy has answered ${status}${remedy}`;
+    const problem = new Problem("no_answer", message, outcome);
+    return problem.with({ retryAfter, rejectsToken, isHidden, isBlocked });
   }
-  const problem = new Problem(body.error, body.message ?? "", outcome, status);
+  let message = body.message ?? "";
+  if (status === 404 && body.error === "no_route") {
+    message = `${url}: ${message}; check the URL, and that the node runs Tidelock 0.9 or later`;
+  }
+  const problem = new Problem(body.error, message, outcome, status);
   const wrongUrl = OF_SETTINGS.includes(`${status} ${body.error}`) ? url : undefined;
-  return problem.with({ retryAfter, rejectsToken, wrongUrl, lacksRoute: lacksRoute(status, body) });
+  return problem.with({ retryAfter, rejectsToken, wrongUrl });
 }
 
 function errorIn(text: string, status: number): ErrorLine | undefined {

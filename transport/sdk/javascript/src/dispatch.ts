@@ -9,9 +9,8 @@ import type { Node, Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
 import { Entrance, Senders, Sequence } from "./order.js";
 import { admit, ofOpening, outcomeOfLeaving } from "./outcomes.js";
-import { Owners, needsTicket } from "./owners.js";
-import { afterCallbacks, now, randomId } from "./platform.js";
-import { OWN_KEY } from "./sessions.js";
+import { Owners } from "./owners.js";
+import { afterCallbacks, now } from "./platform.js";
 import { Slots } from "./slots.js";
 import { Trip, answer, mayShare } from "./trips.js";
 import { SendWindow } from "./window.js";
@@ -56,8 +55,14 @@ export class Dispatcher {
 
   end(call: Call): void {
     if (call.kind !== "command") return;
-    const { machine } = call;
-    this.leaveOrder(call);
+    const { machine, sequence } = call;
+    if (sequence) {
+      call.sequence = undefined;
+      sequence.remove(call);
+      this.scheduleLate(sequence);
+    } else {
+      this.entranceOf(call).end(call);
+    }
     if (--this.entranceOf(call).commands > 0 || machine.isOwn) return;
     this.entrances.delete(machine.name);
   }
@@ -134,18 +139,10 @@ export class Dispatcher {
     return entrance;
   }
 
-  private leaveOrder(call: Call): void {
-    const { sequence } = call;
-    if (!sequence) return this.entranceOf(call).end(call);
-    call.sequence = undefined;
-    sequence.remove(call);
-    this.scheduleLate(sequence);
-  }
-
   /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
   private enter(attempt: Attempt, user: string): void {
     const node = this.nodeFor(attempt.call);
-    const lane = (attempt.lane = this.laneFor(attempt, user, node));
+    const lane = (attempt.lane = this.laneFor(attempt, user));
     attempt.queuedAt = now();
     lane.add(attempt);
     const seeksCompany = this.senders.areSeveral && !lane.isSingle && !lane.isWaiting;
@@ -155,16 +152,10 @@ export class Dispatcher {
     else this.schedule(lane);
   }
 
-  private laneFor({ call, token }: Attempt, user: string, node: Node): Lane {
+  private laneFor({ call, token }: Attempt, user: string): Lane {
     const { machine } = call;
     if (call.kind === "manage") {
-      // One machine creates and drops all others, so these lanes share an account.
-      return this.laneOf(machine, "manage", "", (road) => new Singles(road, machine, false, ""));
-    }
-    if (!call.ticket && node.isOld) {
-      if (call.kind === "command") this.leaveOrder(call); // version 0.5 has no order
-      const waits = call.waitUntil !== undefined;
-      return this.laneOf(machine, `single ${waits}`, "", (r) => new Singles(r, machine, waits));
+      return this.laneOf(machine, "manage", "", (road) => new Singles(road, machine));
     }
     if (call.kind === "command") {
       const make = (road: Road): Sequence => new Sequence(road, user, machine);
@@ -300,14 +291,8 @@ export class Dispatcher {
     if (isProgress(problem) && !isShared) this.slots.noteAnswer(first.lane, first);
     const isFaulty =
       problem.isTransient || problem.outcome === "unknown" || problem.wrongUrl !== undefined;
-    if (problem.lacksRoute) node.markOld();
-    // A command that has a ticket needs a newer node.
-    const isStranded = problem.lacksRoute && attempts.some((attempt) => attempt.call.ticket);
-    if (isStranded) problem = problem.with({ status: 0, lacksRoute: false });
     if (this.window.isLoneUpload(first)) problem = problem.with({ uploadBegan: first.began });
-    const isOfForm = problem.lacksRoute || problem.isOversize || problem.isOfSharing;
-    const blamesNode = isFaulty && !isOfForm;
-    if (isStranded || blamesNode) {
+    if (isFaulty && !problem.isOversize && !problem.isOfSharing) {
       this.nodes.leave(node, first.lane.machine, problem, attempts[0]?.call.isLocal);
     }
     for (const attempt of attempts) {
@@ -324,10 +309,9 @@ export class Dispatcher {
     const { node, first, isShared } = trip;
     const [single] = first.lane.isSingle ? first.attempts : [];
     if (single) {
-      if (needsTicket(single)) single.call.key = `${OWN_KEY}key:${randomId()}`;
       if (!markSent(single)) return undefined;
-      const got = await exchange.single(single.call);
-      if (got instanceof Problem) return got.with({ lacksRoute: false });
+      const got = await exchange.manage(single.call);
+      if (got instanceof Problem) return got;
       this.deliver(single, got, exchange);
       return undefined;
     }

@@ -72,6 +72,8 @@ export class Feed implements Starting {
   private last: { readonly token: string; readonly source: Token | undefined } | undefined;
   /** How long a reader has waited for a valid token. */
   private tokenSeconds = 0;
+  /** For so long, a proxy has not found the route of its first request. */
+  private routeSeconds = 0;
   private isRead = false;
   private unreadUntil = 0;
   private failures = 0;
@@ -320,13 +322,16 @@ export class Feed implements Starting {
     const isOfToken = problem.status === 401 || problem.error === "no_token";
     if (!isOfToken) this.tokenSeconds = 0;
     this.isLockedOut = this.tokenSeconds >= this.source.tokens.patience;
+    const isOfRoute = problem.isHidden && !this.wasServed;
+    const lacksRoute = isOfRoute && this.routeSeconds >= this.source.tokens.patience;
     // Without onStatus, the reader would never learn why it gets nothing.
-    if (this.isLockedOut && !this.hasOnStatus) mayPass = false;
+    if ((this.isLockedOut || lacksRoute) && !this.hasOnStatus) mayPass = false;
     if (!mayPass) return this.end({ error: new Refused(problem) });
     this.outage = new Refused(problem);
     this.announce();
     const pause = problem.pause(++this.failures);
     if (isOfToken && this.isRead) this.tokenSeconds += pause;
+    this.routeSeconds = isOfRoute ? this.routeSeconds + pause : 0;
     await sleep(pause, [this.ended.signal]);
   }
 

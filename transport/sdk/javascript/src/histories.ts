@@ -25,7 +25,7 @@ export interface History {
 /** Is that of a node that has none yet, and of a client that has chosen none. */
 export const NO_HISTORY: History = { id: "0".repeat(16) };
 
-/** It is undefined if the node is of version 0.7 or earlier, and states no history. */
+/** It is undefined if a proxy drops the header Raft-History in both directions. */
 type Vote = History | undefined;
 
 export function historyIn(refusal: string): History | undefined {
@@ -39,7 +39,7 @@ export class Choice {
   /** It outlives the requests that wait for it. */
   private poll: Promise<void> | undefined;
 
-  /** all returns no nodes if requests go by fetch: an older node allows a page no such header. */
+  /** all returns no nodes if requests go by fetch: a proxy may allow a page no such header. */
   constructor(private readonly all: () => readonly Node[], private readonly closed: AbortSignal) {}
 
   /** The number of nodes beside any one. */
@@ -156,12 +156,12 @@ function choose(own: History, votes: readonly Vote[], silent: number): History {
   const ranked = related.length > 0 ? related : known;
   const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
   if (!best) return own;
-  const [most, old] = [count(votes, best), votes.filter((vote) => !vote).length];
+  const [most, untold] = [count(votes, best), votes.filter((vote) => !vote).length];
   if (ranked.some((other) => other.id !== best.id && count(votes, other) === most)) return own;
   const hasAncestor = stated.some(({ id }) => descends(best, id));
-  if (own.id === NO_HISTORY.id) return hasAncestor || most >= old ? best : own;
+  if (own.id === NO_HISTORY.id) return hasAncestor || most >= untold ? best : own;
   // A separate cluster must have taken the place of most nodes. An outage does not suffice.
-  return related.length > 0 || most > old + silent ? best : own;
+  return related.length > 0 || most > untold + silent ? best : own;
 }
 
 /** Reports whether only a descendant can change the choice. votes has an item for each node. */

@@ -12,7 +12,7 @@
 import { type ErrorLine, type Problem, lost, problemIn, problemOf } from "./answers.js";
 import { type Machine, stamp } from "./machines.js";
 import { type Node, type Nodes, type Reading, type Reply, type Request } from "./nodes.js";
-import { headersFor, segment } from "./nodes.js";
+import { headersFor } from "./nodes.js";
 import type { Settings } from "./options.js";
 import type { Senders } from "./order.js";
 import { isBrowser, now } from "./platform.js";
@@ -147,8 +147,6 @@ interface Group {
   node?: Node;
   /** See Hub.merge. */
   credit: number;
-  /** Its node is of version 0.5. */
-  readonly isSingle: boolean;
   /** Each with its owner: the login on a page; the token on a server, where it may be forged. */
   readonly members: Map<Subscription, string>;
   length: number;
@@ -237,7 +235,6 @@ export class Hub {
   /** Returns a group with room. It prefers one of the owner, as quotas count connections. */
   private find(s: Subscription, owner: string): Group {
     const node = s.node ?? this.nodes.of(s.machine);
-    if (node.isOld) return newGroup(s.machine, true);
     const mayMix = !isBrowser && node.mayMix && owner !== s.refused;
     const groups = [...this.groups].filter((g) => (g.node ?? node) === node &&
       (g.machine?.name === s.machine.name || (isBrowser && this.mayName(g.node ?? s.node))));
@@ -246,7 +243,7 @@ export class Hub {
     if (own) return own;
     const other = mayMix && groups.length >= UNMIXED_GROUPS ? groups.find(fits) : undefined;
     if (other) this.groups.delete(other); // attach adds it at the end, so the groups take turns
-    return other ?? newGroup(s.machine, false);
+    return other ?? newGroup(s.machine);
   }
 
   /** Reports whether a node, by default any, takes a named group. */
@@ -267,7 +264,7 @@ export class Hub {
     const fits = (g: Group): boolean => g.node === s.node && hasRoom(g, s.length, [owner], mayMix);
     const due = groups.find((g) => !g.connection && (isShort || hasOwner(g, owner)) && fits(g));
     if (due) return due;
-    return isShort ? this.merge(groups.filter(fits), s, owner, mayMix) : newGroup(undefined, false);
+    return isShort ? this.merge(groups.filter(fits), s, owner, mayMix) : newGroup(undefined);
   }
 
   /**
@@ -278,7 +275,7 @@ export class Hub {
    * Greedy-Dual of Mathieu and others, "Competitive data-structure dynamization".
    */
   private merge(groups: Group[], s: Subscription, owner: string, mayMix: boolean): Group {
-    const merged = newGroup(undefined, false);
+    const merged = newGroup(undefined);
     const gain = Math.max(0, Math.min(...groups.map((g) => g.members.size - g.credit)));
     let isDue = false;
     for (const group of groups) {
@@ -371,38 +368,29 @@ export class Hub {
       group.machine?.note({ sent, history: group.machine.historyIn(reply), mayLag: true });
       const isStream = reply.headers.get("Content-Type")?.startsWith("text/event-stream");
       if (reply.status !== 200 || !isStream) {
-        // Version 0.6 wants a token in the header, as may a proxy.
+        // A proxy may want a token in the header.
         const isRefused = reply.status < 500 && ![408, 429].includes(reply.status);
         if (owner === undefined && isRefused) this.split(group, c, () => node.markUnmixed());
         const got = await problemOf(reply);
         if (c.limit.signal.aborted) return got;
-        // It also checks the rights for the machine default, and a proxy may hide the path.
-        const isStranger = reply.status === 401 && got.outcome === "declined";
-        if (isNamed && ([403, 404, 405].includes(reply.status) || isStranger)) {
+        // It may also hide the path.
+        if (isNamed && [403, 404, 405].includes(reply.status)) {
           this.split(group, c, () => node.markUnnamed());
         }
         return got;
       }
-      await events(reply, (fields, data) => {
-        const message = group.isSingle ? single(fields, data, request) : (decode(data) as Message);
-        if (isNamed && refuses(message, "machine")) {
-          this.split(group, c, () => node.markUnnamed());
-        } else if (owner === undefined && refuses(message, "token")) {
-          this.split(group, c, () => node.markUnmixed());
-        }
+      await events(reply, (data) => {
         if (c.limit.signal.aborted) return;
-        this.deliver(group, c, message, data.length);
+        this.deliver(group, c, decode(data) as Message, data.length);
         if (!c.limit.signal.aborted) group.claim?.renew(node.url);
         this.giveWay(group);
       });
       return lost(reply.url, "the stream has ended");
     });
     if (c.limit.signal.aborted) return;
-    if (group.isSingle) problem = problem.with({ lacksRoute: false });
     // What a proxy says does not end a stream.
     if (problem.outcome === "unknown") problem = problem.with({ status: 0 });
-    if (problem.lacksRoute) node.markOld();
-    else if (problem.isTransient || problem.wrongUrl !== undefined) {
+    if (problem.isTransient || problem.wrongUrl !== undefined) {
       for (const s of group.members.keys()) this.leave(node, s, problem);
     }
     // The failure says nothing about another token that has joined since.
@@ -418,23 +406,14 @@ export class Hub {
   }
 
   private request(group: Group, owner: string | undefined): Request {
-    const [s] = group.isSingle ? group.members.keys() : [];
-    const token = isBrowser ? group.token : owner ?? "";
-    const headers = headersFor(token, this.settings.attempt, s?.reading);
-    const machine = group.machine?.path ?? "";
-    const request = { method: "POST", machine, headers, seconds: this.settings.silence };
-    if (!s) {
-      const lines = [...group.members].map(([m, its]) =>
-        m.line(its === owner ? undefined : its, !group.machine));
-      const body = lines.join("\n");
-      return { ...request, path: "/streams", body, firstSeconds: this.settings.attempt + 1 };
-    }
-    if (s.after) headers["Last-Event-ID"] = s.after;
-    if (s.kind === "follow") {
-      return { ...request, path: `/queries/${segment(s.name)}?follow`, body: s.args };
-    }
-    const path = `/${s.kind.replace("_", "-")}/${encodeURIComponent(s.name)}`;
-    return { ...request, method: "GET", path };
+    const { attempt, silence } = this.settings;
+    const headers = headersFor(isBrowser ? group.token : owner ?? "", attempt);
+    const lines = [...group.members].map(([s, its]) =>
+      s.line(its === owner ? undefined : its, !group.machine));
+    return {
+      method: "POST", machine: group.machine?.path ?? "", path: "/streams", body: lines.join("\n"),
+      headers, seconds: silence, firstSeconds: attempt + 1,
+    };
   }
 
   private deliver(group: Group, c: Connection, message: Message, length: number): void {
@@ -470,9 +449,9 @@ export class Hub {
   }
 }
 
-function newGroup(machine: Machine | undefined, isSingle: boolean): Group {
+function newGroup(machine: Machine | undefined): Group {
   const [members, timers] = [new Map(), new Map()];
-  return { machine, credit: 0, token: "", isSingle, members, length: 0, isDue: false, timers };
+  return { machine, credit: 0, token: "", members, length: 0, isDue: false, timers };
 }
 
 const sizeOf = (groups: Group[]): number => groups.reduce((sum, g) => sum + g.members.size, 0);
@@ -483,7 +462,7 @@ const hasOwner = (group: Group, owner: string): boolean =>
 /** Reports whether streams with these owners, and this length in all, can join a group. */
 function hasRoom(group: Group, length: number, added: string[], mayMix: boolean): boolean {
   const most = group.machine ? MAX_STREAMS : MAX_NAMED_STREAMS;
-  if (group.isSingle || group.members.size + added.length > most) return false;
+  if (group.members.size + added.length > most) return false;
   const owners = [...added, ...group.members.values()];
   const isMixed = owners.some((other) => other !== owners[0]);
   if (isMixed && (!mayMix || owners.includes(""))) return false; // no line can say "no token"
@@ -491,41 +470,21 @@ function hasRoom(group: Group, length: number, added: string[], mayMix: boolean)
   return group.length + length + tokens <= MAX_REQUEST_LENGTH;
 }
 
-/** Reports whether a message is the answer of version 0.6 to a line with a newer member. */
-const refuses = ({ event, message = "" }: Message, member: string): boolean =>
-  event === "end" && message.includes(`cannot have "${member}"`);
-
 function disconnect(group: Group): void {
   for (const timer of group.timers.values()) clearTimeout(timer);
   group.timers.clear();
   group.connection?.limit.abort();
 }
 
-type Fields = Map<string, string>;
-
-/** Passes on each server-sent event that has data. */
-async function events(reply: Reply, take: (fields: Fields, data: string) => void): Promise<void> {
-  const fields: Fields = new Map();
+/** Passes on the data of each server-sent event that has any. */
+async function events(reply: Reply, take: (data: string) => void): Promise<void> {
+  let data = "";
   await reply.lines((lines) => {
     for (const line of lines) {
-      const colon = line.indexOf(": ");
-      if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 2));
+      if (line.startsWith("data: ")) data = line.slice("data: ".length);
       if (line) continue;
-      const data = fields.get("data");
-      if (data) take(fields, data);
-      fields.clear();
+      if (data) take(data);
+      data = "";
     }
   });
-}
-
-/** Converts an event of a request for one stream. */
-function single(fields: Fields, text: string, request: Request): Message {
-  const data = decode(text) as Partial<Message>;
-  const [id, event] = [fields.get("id"), fields.get("event")];
-  if (id === undefined) {
-    const status = data.error === "unauthenticated" ? 401 : 403;
-    return { ...data, stream: 0, id: "", event: "end", status };
-  }
-  const isOfWatch = event === undefined && request.method === "GET";
-  return { ...(isOfWatch ? { value: data } : data), stream: 0, id, event };
 }

@@ -12,7 +12,7 @@ const FRESH_SECONDS = 10; // for which an answer is used
 const MAX_ISSUERS = 256; // whose answers are kept
 const PASSING_STATUSES = [401, 408, 421, 429]; // which do not show that the route is missing
 
-/** It is "unknown" if the nodes cannot tell, as before version 0.8. */
+/** It is "unknown" if a proxy hides the route by which the nodes tell. */
 export type Likeness = "same" | "other" | "unknown";
 
 /** The claims of an identity, beside iss and sub. Undefined: the nodes cannot tell. */

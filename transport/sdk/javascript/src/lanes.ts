@@ -129,7 +129,7 @@ export class Road {
 /** Attempts that can form batches. A lane exists while it has attempts or flights. */
 export abstract class Lane {
   readonly flights = new Set<Flight>();
-  /** Its node has no batches. */
+  /** Each of its calls has its own request. */
   readonly isSingle: boolean = false;
   /** Its requests last until something happens, so no other waits for them. */
   readonly isWaiting: boolean = false;
@@ -211,17 +211,13 @@ export class Queue extends Lane {
   }
 }
 
-/** Sends each call in a request of its own: to a node of version 0.5, or about a machine. */
+/** Sends the calls that create, find or drop a machine. */
 export class Singles extends Queue {
   override readonly isSingle = true;
 
-  constructor(
-    road: Road,
-    machine: Machine,
-    override readonly isWaiting: boolean,
-    account?: string,
-  ) {
-    super(road, "", machine, account);
+  /** One machine creates and drops all others, so these lanes share an account. */
+  constructor(road: Road, machine: Machine) {
+    super(road, "", machine, "");
   }
 
   override hasSlot(): boolean {

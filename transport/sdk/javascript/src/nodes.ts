@@ -13,11 +13,11 @@ import { SILENT_SECONDS, Search } from "./search.js";
 import { isFetched } from "./steering.js";
 import { LARGE_LENGTH, Uploads } from "./uploads.js";
 
-const OLD_SECONDS = 60; // after which a node without batches or order is asked for them again
 const RECHECK_SECONDS = 1; // between two probes of a node that is down
 const PROBE_SECONDS = 2; // for the answer to one
 const SHARED_SECONDS = 60; // for which an address counts as shared after its id has changed
 const ALONE_SECONDS = 600; // after an address has refused a request of several users
+const SPLIT_SECONDS = 60; // the same, for the streams of several tokens or machines
 const LEADERLESS_ERRORS = ["unavailable", "timeout"];
 
 type Fields = Record<string, string>;
@@ -59,7 +59,7 @@ export class Node {
   isDown = false;
   /** As it has last stated it. */
   history: History | undefined;
-  /** Its id in the cluster, as it has last stated it. Gateways and older nodes state none. */
+  /** Its id in the cluster, as it has last stated it. Gateways state none. */
   raftId: string | undefined;
   /** Its last answer to a batch has said that it takes those of several users in one request. */
   hasBatches = false;
@@ -72,12 +72,7 @@ export class Node {
   private recheckAt = 0;
   private unnamedUntil = 0;
   private search: Search | undefined;
-  private oldUntil = 0;
-  private unorderedUntil = 0;
   private unmixedUntil = 0;
-  /** It has served a route that version 0.5 lacks. */
-  private wasNew = false;
-  private timesHidden = 0;
 
   /**
    * id is unique in the client, and url ends with /v1. address is undefined if the URL has no name,
@@ -102,7 +97,7 @@ export class Node {
     return now() < this.sharedUntil;
   }
 
-  /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
+  /** Whether a request may state a machine's history. A proxy may allow a page no such header. */
   get takesHistory(): boolean {
     return this.history !== undefined || isOnNode(this.fetcher);
   }
@@ -118,40 +113,22 @@ export class Node {
     return found ? `${this.url}${path} at ${found.address}` : this.url + path;
   }
 
-  /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
-  get isOld(): boolean {
-    return now() < this.oldUntil;
-  }
-
-  markOld(): void {
-    this.oldUntil = now() + OLD_SECONDS;
-  }
-
-  /** Whether it knows no ordered sessions, as version 0.6 does. */
-  get lacksOrder(): boolean {
-    return now() < this.unorderedUntil;
-  }
-
-  markUnordered(): void {
-    this.unorderedUntil = now() + OLD_SECONDS;
-  }
-
-  /** Whether the streams of a request may have their own tokens, as after version 0.6. */
+  /** Whether the streams of a request may have their own tokens. A proxy may object. */
   get mayMix(): boolean {
     return now() >= this.unmixedUntil;
   }
 
   markUnmixed(): void {
-    this.unmixedUntil = now() + OLD_SECONDS;
+    this.unmixedUntil = now() + SPLIT_SECONDS;
   }
 
-  /** Whether the streams of a request may name their machines, as after version 0.6. */
+  /** Whether the streams of a request may name their machines. A proxy may object. */
   get mayName(): boolean {
-    return now() >= this.unnamedUntil && !this.isOld;
+    return now() >= this.unnamedUntil;
   }
 
   markUnnamed(): void {
-    this.unnamedUntil = now() + OLD_SECONDS;
+    this.unnamedUntil = now() + SPLIT_SECONDS;
   }
 
   /** Whether the batches of several users may share a request. */
@@ -197,29 +174,8 @@ export class Node {
     return this.transfer({ ...request, ...changes }, signal, problemOf);
   }
 
-  /**
-   * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
-   * the newer routes again and again, from the start: single calls have no order.
-   */
-  send<T>(
-    request: Request,
-    signal: AbortSignal,
-    read: (reply: Reply) => Promise<T>,
-  ): Promise<T | Problem> {
-    if (this.wasNew) return this.sendToCluster(request, signal, read);
-    const isNew = /^\/(sessions|batch|streams)/.test(request.path);
-    return this.sendToCluster(request, signal, async (reply) => {
-      this.wasNew ||= isNew && reply.status === 200;
-      const got = await read(reply);
-      if (!(got instanceof Problem && got.isHidden) || this.wasNew) return got;
-      if (isNew) return got.with({ lacksRoute: ++this.timesHidden > 1 });
-      this.oldUntil = this.timesHidden = 0; // the proxy finds nothing at all
-      return got;
-    });
-  }
-
   /** Sends a request that only a node of the client's cluster runs. */
-  private async sendToCluster<T>(
+  async send<T>(
     request: Request,
     signal: AbortSignal,
     read: (reply: Reply) => Promise<T>,
@@ -238,10 +194,10 @@ export class Node {
       return isRefused ? problemOf(reply) : read(reply);
     });
     if (!(got instanceof Problem) || got.hasMoved) return got;
-    if (isStopped) return this.sendToCluster(request, signal, read);
+    if (isStopped) return this.send(request, signal, read);
     if (!isRefused) return got;
     if (mayRepeat && (await choice.accepts(this, signal))) {
-      return this.sendToCluster(request, signal, read, false);
+      return this.send(request, signal, read, false);
     }
     const message = `${this.describe("")}: ${got.message}`;
     return got.with({ message, otherAddresses: choice.others });
@@ -553,11 +509,8 @@ export const duration = (seconds: number): string => `${Math.ceil(1000 * seconds
 /** The read level and its limits, as members of a line. */
 export type Reading = { read?: string; max_stale?: string; at_least?: number };
 
-export function headersFor(token: string, attempt: number, reading: Reading = {}): Fields {
+export function headersFor(token: string, attempt: number): Fields {
   const headers: Fields = { "Raft-Timeout": duration(attempt), "X-Request-Id": randomId() };
   if (token) headers.Authorization = `Bearer ${token}`;
-  for (const [name, value] of Object.entries(reading)) {
-    headers[`Raft-${name.replace("_", "-")}`] = String(value);
-  }
   return headers;
 }

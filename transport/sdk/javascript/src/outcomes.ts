@@ -64,16 +64,6 @@ export function outcomeOfResponse({ status, headers }: Reply, body?: ErrorLine):
   return status === 422 ? "refused" : "declined";
 }
 
-/** Reports whether a node says that it takes only the single calls of version 0.5. */
-export const lacksRoute = (status: number, body: ErrorLine): boolean =>
-  ["404 no_route", "501 no_sessions"].includes(`${status} ${body.error}`);
-
-/**
- * Reports whether a proxy may pass only those calls. Its 403 never shows that: a firewall gives
- * that to a single request, for what is in it.
- */
-export const mayHideRoute = (status: number): boolean => status === 404 || status === 405;
-
 /** An error of a whole batch is unknown, unless a node gives that error to whole batches. */
 export function ofBatch(problem: Problem): Problem {
   const isOfNode = problem.isTransient || OF_BATCHES.includes(`${problem.status} ${problem.error}`);
@@ -173,7 +163,7 @@ export function noteAttempt(call: Call, problem: Problem): Problem {
   // One node has declined what another may have accepted from a proxy.
   call.wasPutOff ||= outcome === "declined" && problem.isTransient && problem.error !== "keys_full";
   if (outcome === "unsent") {
-    // Without its ticket it can go to a node of any version. In an ordered session, later commands
+    // Without its ticket it can go into another session. In an ordered session, later commands
     // may already follow that ticket.
     if (!call.mayBeApplied && !call.ticket?.session.isOrdered) call.settle();
     return problem;

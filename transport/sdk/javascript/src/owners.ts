@@ -21,7 +21,7 @@ interface Owner {
   opening?: Promise<Problem | undefined>;
 }
 
-export const needsTicket = ({ call }: Attempt): boolean =>
+const needsTicket = ({ call }: Attempt): boolean =>
   call.kind === "command" && call.key === undefined && !call.ticket;
 
 export class Owners {
@@ -102,7 +102,7 @@ function nameOf(machine: Machine, token: string): string {
 function hasRoom(owner: Owner, node: Node, machine: Machine, commands: number): boolean {
   const { session } = owner;
   if (!session || session.stamp < machine.forgottenAt) return false;
-  // A node that states no history may be too old for the session of another.
+  // A node whose history a proxy hides may be of another cluster.
   const isPeer = node.history !== undefined && node.history.id === owner.node.history?.id;
   const knowsSession = node === owner.node || isPeer;
   return knowsSession && session.hasRoom(commands, isPeer);

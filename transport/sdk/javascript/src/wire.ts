@@ -1,4 +1,4 @@
-// The requests for calls: sessions and batches, and the single calls of version 0.5.
+// The requests for calls: sessions and batches, and the requests about machines.
 
 import type { Answer, ErrorLine, Result } from "./answers.js";
 import { Problem, problemIn, problemOf } from "./answers.js";
@@ -131,24 +131,19 @@ export class Exchange {
     private readonly leaders: Leaders,
   ) {}
 
-  /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
-  async openSession(replaces: Session | undefined): Promise<Session | Problem> {
-    const ordered = this.node.lacksOrder ? undefined : true;
-    const body = JSON.stringify({ replaces: replaces?.name, ordered });
-    const request = this.request("/sessions", body);
-    const got = await this.send(request, false, async (reply) => {
+  /** Asks for an ordered session. */
+  openSession(replaces: Session | undefined): Promise<Session | Problem> {
+    const body = JSON.stringify({ replaces: replaces?.name, ordered: true });
+    return this.send(this.request("/sessions", body), false, async (reply) => {
       if (reply.status !== 200) return problemOf(reply);
       const opened = JSON.parse(await reply.text()) as Opened;
       if (typeof opened.session !== "string") return problemOf(reply);
-      // Nodes before version 0.8 state the history only here.
+      // A proxy may drop the header with the history.
       const history = this.origin.history ?? /\.([0-9a-f]{16})$/.exec(opened.session)?.[1];
       this.machine.note({ sent: this.origin.sent, history });
       const [idle, keep] = [opened.idle_ms / 1000, (opened.keep_ms ?? opened.idle_ms) / 1000];
       return new Session(opened.session, idle, opened.window, opened.ordered, keep);
     });
-    if (got instanceof Session || !ordered || got.error !== "malformed") return got;
-    this.node.markUnordered();
-    return this.openSession(replaces);
   }
 
   /** Resolves to whether the node has answered. */
@@ -214,22 +209,8 @@ export class Exchange {
     });
   }
 
-  /** Sends a query, or a command with a key, as every version takes it. */
-  async single(call: Call): Promise<Answer> {
-    if (call.kind === "manage") return this.manage(call);
-    if (call.kind === "await") return { value: true }; // the command itself waits at such a node
-    const path = `/${call.kind === "query" ? "queries" : "commands"}/${segment(call.name)}`;
-    const request = this.request(path, call.args, call.wait, call.reading);
-    if (call.key !== undefined) request.headers["Idempotency-Key"] = call.key;
-    if (call.waitUntil !== undefined) request.headers["Raft-Wait"] = duration(call.wait);
-    return this.send(request, call.isLocal, async (reply) => {
-      const answer = reply.status === 200 && (decode(await reply.text()) as Result);
-      return answer && "value" in answer && "index" in answer ? answer : problemOf(reply);
-    });
-  }
-
   /** Creates, finds or drops a machine. */
-  private async manage({ name: method, args, key }: Call): Promise<Answer> {
+  manage({ name: method, args, key }: Call): Promise<Answer> {
     const path = method === "DELETE" ? `?id=${encodeURIComponent(args)}` : "";
     const machine = `/machines/${this.machine.name}`;
     const request = { ...this.request(path, method === "PUT" ? args : undefined), method, machine };
@@ -241,11 +222,7 @@ export class Exchange {
         if (value === undefined) throw new Error("the answer is not that of a node");
         return { value };
       }
-      const problem = await problemOf(reply);
-      if (problem.status !== 404 || problem.error !== "no_route") return problem;
-      const message = `${this.node.describe("")}: creating and dropping machines needs a node ` +
-        "of version 0.7 or later";
-      return problem.with({ message, wrongUrl: reply.url });
+      return problemOf(reply);
     });
   }
 
@@ -267,8 +244,8 @@ export class Exchange {
     return got;
   }
 
-  private request(path: string, body?: string, wait = 0, reading?: Reading) {
-    const headers = headersFor(this.token, this.attempt, reading);
+  private request(path: string, body?: string, wait = 0) {
+    const headers = headersFor(this.token, this.attempt);
     const machine = this.machine.path;
     return { method: "POST", machine, path, body, headers, seconds: this.attempt + 1 + wait };
   }

@@ -3,7 +3,7 @@
 // The node at TIDELOCK_URL also has the machine shop. The one at TIDELOCK_REMOVED_URL was removed
 // from its cluster, and the one at TIDELOCK_CUT_OFF_URL hears no other node. The certificate at
 // TIDELOCK_TLS_URL is for localhost and 127.0.0.1. The nodes at TIDELOCK_CUT_OFF_URL and
-// TIDELOCK_OLD_URL state no history. TIDELOCK_OTHER_URL and TIDELOCK_LOCKED_URL are separate
+// TIDELOCK_BARE_URL state no history. TIDELOCK_OTHER_URL and TIDELOCK_LOCKED_URL are separate
 // clusters, the second with access control, and TIDELOCK_RESTORED_URL was restored from a backup of
 // the first node. TIDELOCK_FILTERED_URL, TIDELOCK_FILTERED_OTHER_URL and
 // TIDELOCK_FILTERED_RESTORED_URL lead to the first, the other and the restored cluster, through
@@ -36,8 +36,8 @@ const hanging = () => undefined;
 const cutOff = passTo(env.TIDELOCK_CUT_OFF_URL);
 const removed = passTo(env.TIDELOCK_REMOVED_URL);
 const badHosts = { refusing, hanging, "cut off": cutOff, removed };
-const [other, locked, restored, old] =
-  ["OTHER", "LOCKED", "RESTORED", "OLD"].map((kind) => passTo(env[`TIDELOCK_${kind}_URL`]));
+const [other, locked, restored, bare] =
+  ["OTHER", "LOCKED", "RESTORED", "BARE"].map((kind) => passTo(env[`TIDELOCK_${kind}_URL`]));
 const [filtered, filteredOther, filteredRestored] =
   ["", "_OTHER", "_RESTORED"].map((kind) => passTo(env[`TIDELOCK_FILTERED${kind}_URL`]));
 
@@ -166,7 +166,7 @@ function movable(node) {
 }
 
 for (const [kind, stranger] of Object.entries({ other, locked, restored })) {
-  for (const own of [good, old]) {
+  for (const own of [good, bare]) {
     test(`a new client takes the cluster of most addresses, not the ${kind} one`, async (t) => {
       const { url, name } = await nameOf(t, [stranger, own, own]);
       const client = clientOf(t, url, { timeout: 0 });

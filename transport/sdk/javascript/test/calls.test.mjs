@@ -116,7 +116,7 @@ test("a wrong authority names its remedy, also beside a silent host", async (t) 
   }
 });
 
-test("maxStale may be text, as in version 0.6", async () => {
+test("maxStale may be text", async () => {
   assert.equal(await direct.query("user", [], { read: "bounded", maxStale: "60" }), "ann");
   await assert.rejects(direct.query("user", [], { read: "bounded", maxStale: "long" }), TypeError);
 });
@@ -185,7 +185,7 @@ test("a node that is not set up for the client fails a call only if all are so",
 });
 
 for (const status of [403, 404, 405]) {
-  test(`a proxy's ${status} does not make a node one of version 0.5`, async (t) => {
+  test(`a request is repeated after a proxy's ${status}`, async (t) => {
     const p = await proxy(t, () => ([1, 3].includes(p.seen.length) ? [status, "<h1>No</h1>"] : undefined));
     assert.equal(await connect(t, p.url).call("add", [randomUUID()]), 1);
     assert.deepEqual(p.seen.map((line) => line.split(" ")[0]),
@@ -202,13 +202,6 @@ test("a command that a firewall blocks fails alone", async (t) => {
     [1, "Refused", 2, "Unknown", 3]);
 });
 
-test("a proxy that has only the routes of version 0.5 is used as such", async (t) => {
-  const p = await proxy(t, (_, path) => (/commands|queries/.test(path) ? undefined : [404, "No"]));
-  const name = randomUUID();
-  assert.equal(await connect(t, p.url).call("add", [name]), 1);
-  assert.equal((await connect(t, p.url).follow("count", [name]).next()).value, 1);
-});
-
 test("a command that overtakes a late one is applied after it", async (t) => {
   const [name, [released, release]] = [randomUUID(), latch()];
   const p = await proxy(t, (body) => (body.includes('"seq":2') ? released : undefined));
@@ -222,15 +215,10 @@ test("a command that overtakes a late one is applied after it", async (t) => {
   assert.deepEqual([await second, await third], [2, 3]);
 });
 
-const as06 = (body) => (body.includes("ordered") ? [400, '{"error":"malformed"}'] : undefined);
-
-for (const [title, keys, refuse] of [
-  ["with a key", [true, false], () => undefined], ["after one without", [false, true], () => undefined],
-  ["at a node of version 0.6", [false, false], as06],
-]) {
+for (const [title, keys] of [["with a key", [true, false]], ["after one without", [false, true]]]) {
   test(`a command ${title} keeps its place among separate requests`, async (t) => {
     const [name, [released, release], [held, hold]] = [randomUUID(), latch(), latch()];
-    const p = await proxy(t, (body) => (body.includes(`"${name}",1]`) ? (hold(), released) : refuse(body)));
+    const p = await proxy(t, (body) => (body.includes(`"${name}",1]`) ? (hold(), released) : undefined));
     const client = connect(t, p.url);
     const add = (i) => client.call("add", [name, i + 1], { key: keys[i] ? randomUUID() : undefined });
     const first = add(0);

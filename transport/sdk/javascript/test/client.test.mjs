@@ -149,16 +149,14 @@ test("a command that is cancelled on its way is unknown, and can be repeated", a
 
 test("a command that is cancelled while it waits is not applied", async () => {
   const [name, limit] = [randomUUID(), new AbortController()];
-  let isOld = false;
   const cancelling = connect({
     fetch(to, init) {
-      if (init.headers["Raft-Wait"]) isOld = true; // at 0.5, the command itself waits
-      if (isOld || String(init.body).includes('"await"')) limit.abort();
+      if (String(init.body).includes('"await"')) limit.abort();
       return fetch(to, init);
     },
   });
   const error = await cancelling.call("take", [name], { wait: 60, signal: limit.signal }).catch((e) => e);
-  assert.equal(error.name, isOld ? "Unknown" : "AbortError");
+  assert.equal(error.name, "AbortError");
   await client.call("offer", [name, 7]);
   assert.equal(await client.call("take", [name]), 7);
 });

@@ -14,7 +14,7 @@ const hang = (signal) => new Promise((_, reject) => signal.addEventListener("abo
 class Cluster {
   constructor(options) {
     Object.assign(this, { leader: 3, history: FIRST, index: 100, sessions: 0, expired: 0 });
-    Object.assign(this, { unapplied: 5000, applied: [], requests: [], isOld: false, error: null });
+    Object.assign(this, { unapplied: 5000, applied: [], requests: [], isBare: false, error: null });
     this.headersAt = this.before = this.after = () => undefined;
     const fetch = async (to, init) => {
       const [, at, route] = /node(\d).*\/(.*)/.exec(to);
@@ -37,7 +37,7 @@ class Cluster {
     }
     const headers = {
       "Content-Type": "application/x-ndjson", "X-Request-Id": "1", "Cache-Control": "no-store",
-      "WWW-Authenticate": "Bearer realm=tidelock", ...(this.isOld ? {} : hints),
+      "WWW-Authenticate": "Bearer realm=tidelock", ...(this.isBare ? {} : hints),
     };
     const [status, ...lines] = this.error || this.answer(at, route, body);
     return new Response(lines.map((l) => `${JSON.stringify(l)}\n`).join(""), { status, headers });
@@ -165,8 +165,8 @@ check("atLeast keeps its history through retries", async (c, client) => {
     [FIRST, undefined, FIRST, FIRST, SECOND]);
 });
 
-check("older nodes get no new header, and a new session shows their history", async (c, client) => {
-  c.isOld = true;
+check("behind a proxy that drops the hints, a new session shows the history", async (c, client) => {
+  c.isBare = true;
   await c.run(1);
   await client.query("a", [], { atLeast: 100 });
   assert.equal(c.requests.pop().headers["Raft-Machine-History"], undefined);

@@ -27,7 +27,6 @@ function testViews() {
       assert.equal(await next(counts), 100 * i + 1);
       assert.equal((await next(events)).value, 100 * i + 1);
       const sums = await Promise.all([1, 2, 3].map(() => client.on(machine).call("add", [name])));
-      if (process.env.TIDELOCK_HAS_ORDER !== "true") sums.sort((a, b) => a - b);
       assert.deepEqual(sums, [2, 3, 4].map((n) => 100 * i + n));
     }));
     assert.equal(await client.query("count", [name]), 0);

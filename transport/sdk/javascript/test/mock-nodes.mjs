@@ -8,9 +8,9 @@ function answer(status, lines, type = "application/json") {
 /** Any name is a machine, except to the routes that create and drop. */
 export class Cluster {
   constructor() {
-    // An old node is of version 0.6.
+    // A proxy before a node answers 404 for the path hidden. The node has no route for lacks.
     this.nodes = [0, 1, 2].map(() =>
-      ({ isDead: false, isOld: false, called: new Set(), streams: 0, unanswered: 0 }));
+      ({ isDead: false, hidden: "", lacks: "", called: new Set(), streams: 0, unanswered: 0 }));
     this.watched = new Map(); // the nodes that were asked for the changes of keys of each machine
     this.urls = this.nodes.map((_, i) => `http://node${i}.invalid`);
     this.created = new Map(); // the id and the key of each
@@ -21,7 +21,7 @@ export class Cluster {
     this.stuck = new Set(); // their calls wait for release
     this.leaderless = new Set(); // their streams end
     this.runs = []; // the machine of each stream that has begun
-    this.open = this.mostOpen = this.waiting = this.sessions = this.replaced = 0;
+    this.open = this.mostOpen = this.waiting = this.sessions = this.replaced = this.hiddenRequests = 0;
     this.released = new Promise((resolve) => (this.release = resolve));
     this.fetch = async (url, init) => {
       this.mostOpen = Math.max(this.mostOpen, ++this.open);
@@ -43,9 +43,14 @@ export class Cluster {
       throw new Error("the node is dead");
     }
     if (isProbe) return answer(400, [{ error: "malformed" }]);
+    if (url.pathname === node.hidden) {
+      this.hiddenRequests++;
+      return new Response("Not Found", { status: 404 });
+    }
+    if (url.pathname === node.lacks) return answer(404, [{ error: "no_route", message: "no route" }]);
     if (route === "/streams") return this.streams(node, machine, lines, init.signal);
     if (route === "/batch") return this.batch(node, machine, lines.filter((l) => !l.session));
-    if (route === "") return this.manage(node, machine, url, init, lines[0]);
+    if (route === "") return this.manage(machine, url, init, lines[0]);
     this.sessions += route === "/sessions";
     this.replaced += lines.some((line) => line.replaces);
     return answer(200, [{ session: "1.1", idle_ms: 600000, window: 1024, ordered: true }]);
@@ -70,8 +75,6 @@ export class Cluster {
     const events = lines.map((line, stream) => {
       const machine = line.machine || ofPath;
       const end = { stream, event: "end", error: "unavailable", status: 503 };
-      const message = 'a line with follow cannot have "machine", but args';
-      if (node.isOld && line.machine) return { ...end, error: "malformed", status: 400, message };
       this.runs.push(machine);
       node.streams++;
       if ("watch_keys" in line) this.watched.set(machine, new Set(this.watched.get(machine)).add(node));
@@ -87,8 +90,7 @@ export class Cluster {
     return new Response(new ReadableStream({ start }), { headers });
   }
 
-  manage(node, name, url, { method, headers }, body) {
-    if (node.isOld) return answer(404, [{ error: "no_route" }]);
+  manage(name, url, { method, headers }, body) {
     this.bodies.push(body);
     const id = url.searchParams.get("id");
     const [status, line] = this.change(method, name, id, headers["Idempotency-Key"], body);

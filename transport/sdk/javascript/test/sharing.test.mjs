@@ -180,8 +180,8 @@ const REFUSALS = {
   "a proxy's 413": page(413),
   "a login page": page(200),
   "a redirect": page(302, { Location: "/login" }),
-  "an older node's 401": () => refuse(401, "unauthenticated"),
-  "an older node's 404": () => refuse(404, "no_route"),
+  "a node's 401": () => refuse(401, "unauthenticated"),
+  "a node's 404": () => refuse(404, "no_route"),
   "the 400 for a header that fetch has added": () => refuse(400, "malformed"),
 };
 

@@ -23,9 +23,9 @@ async function login(tenant, more) {
 }
 
 /** Returns a client whose requests first go to its member before, which may answer or throw. */
-function connect(t, token, { isOld, ...options } = {}) {
+function connect(t, token, { isHidden, ...options } = {}) {
   const hooked = async (to, init) => {
-    if (isOld && to.endsWith("/identity")) return new Response("", { status: 404 });
+    if (isHidden && to.endsWith("/identity")) return new Response("", { status: 404 });
     return (await client.before(to, init)) || fetch(to, init);
   };
   const client = new Client(urls, { token, fetch: hooked, attempt: 30, timeout: 60, ...options });
@@ -42,32 +42,32 @@ function switchInOutage(client, token) {
   };
 }
 
-for (const isOld of [false, true]) {
-  const nodes = isOld ? "older nodes" : "nodes";
+for (const isHidden of [false, true]) {
+  const nodes = isHidden ? "nodes without /v1/identity" : "nodes";
 
   test(`${nodes}: a repeated call stays with its tenant, and outlasts a renewal`, async (t) => {
     for (const hasKey of [false, true]) {
       const [a, b] = [randomUUID(), randomUUID()];
-      const client = connect(t, await login(a), { isOld });
+      const client = connect(t, await login(a), { isHidden });
       const add = () => client.call("add", [], { key: hasKey ? randomUUID() : undefined });
       switchInOutage(client, await login(a));
       assert.equal(await add(), 1);
       switchInOutage(client, await login(b));
-      assert.equal(await add().catch(({ code }) => code), isOld ? 2 : "user_changed");
+      assert.equal(await add().catch(({ code }) => code), isHidden ? 2 : "user_changed");
       assert.equal(await client.query("read"), `${b} 0`);
     }
   });
 
   test(`${nodes}: a renewal keeps the order`, async (t) => {
     const a = randomUUID();
-    const client = connect(t, await login(a), { isOld });
+    const client = connect(t, await login(a), { isHidden });
     switchInOutage(client, await login(a));
     assert.deepEqual(await Promise.all([1, 2, 3].map(() => client.call("add"))), [1, 2, 3]);
   });
 
   test(`${nodes}: an expired token is not replaced by that of another tenant`, async (t) => {
     const all = [await login("a", { exp: 1 }), await login("b")];
-    const client = connect(t, () => all.shift(), { isOld });
+    const client = connect(t, () => all.shift(), { isHidden });
     await assert.rejects(client.call("add"), { name: "Refused", ...changed });
     client.token = await login("a", { exp: 1 });
     switchInOutage(client, await login("b"));
@@ -75,20 +75,20 @@ for (const isOld of [false, true]) {
   });
 
   test(`${nodes}: pages stay with their tenant`, async (t) => {
-    const client = connect(t, await login("a"), { isOld });
+    const client = connect(t, await login("a"), { isHidden });
     const pages = client.pages("page");
     for (const tenant of ["a", "b"]) {
       assert.equal((await next(pages)).tenant, "a");
       client.token = await login(tenant);
     }
-    if (isOld) assert.equal((await next(pages)).tenant, "a");
+    if (isHidden) assert.equal((await next(pages)).tenant, "a");
     else await assert.rejects(next(pages), changed);
   });
 
   for (const [way, wrap] of Object.entries({ string: (s) => s, function: (s) => async () => s })) {
     test(`${nodes}: setting a ${way} acts on open streams`, async (t) => {
       const [a, b] = [randomUUID(), randomUUID()];
-      const client = connect(t, wrap(await login(a)), { isOld });
+      const client = connect(t, wrap(await login(a)), { isHidden });
       const [counts, events] = [client.follow("read"), client.watch(a)];
       assert.equal(await next(counts), `${a} 0`);
       for (const count of [1, 2]) {
@@ -98,13 +98,13 @@ for (const isOld of [false, true]) {
       }
       await client.call("add"); // its items stay unread
       client.token = wrap(await login(b));
-      if (isOld) assert.equal(await next(counts), `${b} 0`);
+      if (isHidden) assert.equal(await next(counts), `${b} 0`);
       else for (const stream of [counts, events]) await assert.rejects(next(stream), changed);
     });
   }
 
   test(`${nodes}: a stream ends if the new token does not open its machine`, async (t) => {
-    const client = connect(t, await login("a", { org: "x" }), { isOld });
+    const client = connect(t, await login("a", { org: "x" }), { isHidden });
     const counts = client.on("org-x").follow("read");
     await next(counts);
     client.token = await login("a", { org: "y" });

@@ -204,19 +204,21 @@ test("a failing stream runs no other again", async (t) => {
   assert.deepEqual(cluster.runs.filter((name) => name !== "a"), ["b", "c"]);
 });
 
-test("older nodes get a request for each machine, unless there is a newer one", async (t) => {
-  for (const [old, requests] of [[3, 20], [2, 1]]) {
+test("proxies may demand a request for each machine, unless a node has no such proxy", async (t) => {
+  for (const [proxies, requests] of [[3, 20], [2, 1]]) {
     const { client, cluster } = connect(t);
-    for (const node of cluster.nodes.slice(0, old)) node.isOld = true;
+    for (const node of cluster.nodes.slice(0, proxies)) node.hidden = "/v1/streams";
     await followAll(client, names.slice(0, 20));
     assert.equal(cluster.open, requests);
   }
 });
 
-test("a page has one connection for all machines, or for each at older nodes", async () => {
-  for (const [isOld, requests] of [[false, 1], [true, 3]]) {
+test("a page has one connection for all machines, or for each if a proxy demands that", async () => {
+  for (const [isRefused, requests] of [[false, 1], [true, 3]]) {
     const output = await run(`
-      for (const node of cluster.nodes) node.isOld = ${isOld};
+      const pass = cluster.fetch;
+      cluster.fetch = async (url, init) => (${isRefused} && init.body.includes('"machine"')
+        ? new Response("", { status: 403 }) : pass(url, init));
       new Response("");
       Object.defineProperty(process, "versions", { value: {} });
       const location = { href: "http://page/" };
@@ -312,12 +314,33 @@ test("a drop is repeated at any age", async (t) => {
   assert.equal(await client.dropMachine("a", { key: "tidelock:drop:1" }), true);
 });
 
-test("a change passes over older nodes", async (t) => {
-  const { client, cluster } = connect(t);
-  for (const node of cluster.nodes.slice(1)) node.isOld = true;
-  for (const name of names.slice(0, 9)) assert.ok(await client.createMachine(name, { like }));
-  cluster.nodes[0].isOld = true;
-  await assert.rejects(client.dropMachine(names[0]), { name: "Refused", message: /version 0\.7/ });
+for (const [kind, code, message] of [
+  ["lacks", "no_route", /0\.9 or later/], ["hidden", "no_answer", /must pass all routes/],
+]) {
+  for (const [path, use] of Object.entries({
+    "/v1/sessions": (client) => client.call("add"),
+    "/v1/batch": (client) => client.query("count"),
+    "/v1/streams": (client) => client.follow("count").next(),
+    "/v1/machines/a": (client) => client.dropMachine("a"),
+  })) {
+    test(`a 404 with ${code} for ${path} names the remedy`, async (t) => {
+      const { client, cluster } = connect(t, { attempt: 0.2, timeout: 0 });
+      for (const node of cluster.nodes) node[kind] = path;
+      await assert.rejects(use(client), { name: "Refused", code, message });
+      assert.ok(cluster.nodes.every((node) => node.called.size === 0));
+    });
+  }
+}
+
+test("a stream with onStatus keeps trying a route that a proxy hides", async (t) => {
+  const { client, cluster } = connect(t, { attempt: 0.01, timeout: 0 });
+  for (const node of cluster.nodes) node.hidden = "/v1/streams";
+  const errors = [];
+  const first = client.follow("count", [], { onStatus: (_, error) => errors.push(error) }).next();
+  await eventually(() => cluster.hiddenRequests >= 3);
+  for (const node of cluster.nodes) node.hidden = "";
+  assert.equal((await first).value, "default");
+  assert.match(errors[0].message, /must pass all routes/);
 });
 
 test("a repeated creation leaves no session open", async (t) => {

@@ -24,13 +24,11 @@ export declare class Problem {
     retryAfter: number;
     /** The command has called wait, with this limit. */
     wait: number | undefined;
-    /** The request can be repeated at once, as version 0.5 takes it. */
-    lacksRoute: boolean;
     /** The session is gone. No copy of the command was applied in so many seconds, or will be. */
     unappliedSeconds: number;
     /** A connection has broken that had been idle for long. That says nothing about the node. */
     wasIdle: boolean;
-    /** A proxy has not found the route. */
+    /** A proxy has not found the route. It may do so for a moment only. */
     isHidden: boolean;
     /** A proxy has forbidden the request, perhaps for what one of its calls contains. */
     isBlocked: boolean;

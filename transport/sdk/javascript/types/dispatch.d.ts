@@ -40,7 +40,6 @@ export declare class Dispatcher {
     /** Extends the deadline of an attempt that still waits for its turn when its time is up. */
     private review;
     private entranceOf;
-    private leaveOrder;
     /** Adds an attempt to its lane. The user matters for a command that has no place yet. */
     private enter;
     private laneFor;

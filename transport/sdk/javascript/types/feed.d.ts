@@ -40,6 +40,8 @@ export declare class Feed implements Starting {
     private last;
     /** How long a reader has waited for a valid token. */
     private tokenSeconds;
+    /** For so long, a proxy has not found the route of its first request. */
+    private routeSeconds;
     private isRead;
     private unreadUntil;
     private failures;

@@ -16,7 +16,7 @@ export declare class Choice {
     private own;
     /** It outlives the requests that wait for it. */
     private poll;
-    /** all returns no nodes if requests go by fetch: an older node allows a page no such header. */
+    /** all returns no nodes if requests go by fetch: a proxy may allow a page no such header. */
     constructor(all: () => readonly Node[], closed: AbortSignal);
     /** The number of nodes beside any one. */
     get others(): number;

@@ -63,8 +63,6 @@ interface Group {
     node?: Node;
     /** See Hub.merge. */
     credit: number;
-    /** Its node is of version 0.5. */
-    readonly isSingle: boolean;
     /** Each with its owner: the login on a page; the token on a server, where it may be forged. */
     readonly members: Map<Subscription, string>;
     length: number;

@@ -2,7 +2,7 @@ import { Problem } from "./answers.js";
 import { type Machine } from "./machines.js";
 import { type Nodes } from "./nodes.js";
 import type { Settings } from "./options.js";
-/** It is "unknown" if the nodes cannot tell, as before version 0.8. */
+/** It is "unknown" if a proxy hides the route by which the nodes tell. */
 export declare type Likeness = "same" | "other" | "unknown";
 export declare class Identities {
     private readonly settings;

@@ -78,7 +78,7 @@ export declare abstract class Lane {
     readonly machine: Machine;
     readonly account: string;
     readonly flights: Set<Flight>;
-    /** Its node has no batches. */
+    /** Each of its calls has its own request. */
     readonly isSingle: boolean;
     /** Its requests last until something happens, so no other waits for them. */
     readonly isWaiting: boolean;
@@ -112,11 +112,11 @@ export declare class Queue extends Lane {
     take(maxLength: number): Flight | undefined;
     putBack(flight: Flight): void;
 }
-/** Sends each call in a request of its own: to a node of version 0.5, or about a machine. */
+/** Sends the calls that create, find or drop a machine. */
 export declare class Singles extends Queue {
-    readonly isWaiting: boolean;
     readonly isSingle = true;
-    constructor(road: Road, machine: Machine, isWaiting: boolean, account?: string);
+    /** One machine creates and drops all others, so these lanes share an account. */
+    constructor(road: Road, machine: Machine);
     hasSlot(): boolean;
 }
 /** Keeps the waiting commands of a user on a few requests. */

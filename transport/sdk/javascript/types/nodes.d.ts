@@ -52,7 +52,7 @@ export declare class Node {
     isDown: boolean;
     /** As it has last stated it. */
     history: History | undefined;
-    /** Its id in the cluster, as it has last stated it. Gateways and older nodes state none. */
+    /** Its id in the cluster, as it has last stated it. Gateways state none. */
     raftId: string | undefined;
     /** Its last answer to a batch has said that it takes those of several users in one request. */
     hasBatches: boolean;
@@ -64,12 +64,7 @@ export declare class Node {
     private recheckAt;
     private unnamedUntil;
     private search;
-    private oldUntil;
-    private unorderedUntil;
     private unmixedUntil;
-    /** It has served a route that version 0.5 lacks. */
-    private wasNew;
-    private timesHidden;
     /**
      * id is unique in the client, and url ends with /v1. address is undefined if the URL has no name,
      * or if fetch resolves that. newSearch returns undefined if there is no other node.
@@ -79,22 +74,16 @@ export declare class Node {
     get isStranger(): boolean;
     /** Whether several nodes answer at its address, as behind a load balancer. */
     get isShared(): boolean;
-    /** Whether a request may state a machine's history. Older nodes allow a page no such header. */
+    /** Whether a request may state a machine's history. A proxy may allow a page no such header. */
     get takesHistory(): boolean;
     /** Whether its requests are known to use the network. The option fetch may do anything. */
     get isOnLink(): boolean;
     /** Returns the URL of a machine's path, and the address, for a message. */
     describe(path: string): string;
-    /** Whether it lacks sessions, batches and shared streams, as version 0.5 does. */
-    get isOld(): boolean;
-    markOld(): void;
-    /** Whether it knows no ordered sessions, as version 0.6 does. */
-    get lacksOrder(): boolean;
-    markUnordered(): void;
-    /** Whether the streams of a request may have their own tokens, as after version 0.6. */
+    /** Whether the streams of a request may have their own tokens. A proxy may object. */
     get mayMix(): boolean;
     markUnmixed(): void;
-    /** Whether the streams of a request may name their machines, as after version 0.6. */
+    /** Whether the streams of a request may name their machines. A proxy may object. */
     get mayName(): boolean;
     markUnnamed(): void;
     /** Whether the batches of several users may share a request. */
@@ -107,13 +96,8 @@ export declare class Node {
     identify(signal: AbortSignal): Promise<boolean>;
     /** Sends an empty batch, which a node refuses by itself. */
     probe(signal: AbortSignal, changes?: Partial<Request>): Promise<Problem>;
-    /**
-     * Is transfer, and learns what the node is. A proxy makes it one of version 0.5 only by hiding
-     * the newer routes again and again, from the start: single calls have no order.
-     */
-    send<T>(request: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
     /** Sends a request that only a node of the client's cluster runs. */
-    private sendToCluster;
+    send<T>(request: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>, mayRepeat?: boolean): Promise<T | Problem>;
     /** Ends the request if this node is quiet, and another answers. */
     private sendOrMove;
     /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
@@ -175,4 +159,4 @@ export declare type Reading = {
     max_stale?: string;
     at_least?: number;
 };
-export declare function headersFor(token: string, attempt: number, reading?: Reading): Fields;
+export declare function headersFor(token: string, attempt: number): Fields;

@@ -15,13 +15,6 @@ export declare const outcomeOfLeaving: (isSent: boolean) => Outcome;
 export declare const outcomeOfLine: (line: ErrorLine) => Outcome;
 /** An error response proves something only with the body and the headers that a node gives it. */
 export declare function outcomeOfResponse({ status, headers }: Reply, body?: ErrorLine): Outcome;
-/** Reports whether a node says that it takes only the single calls of version 0.5. */
-export declare const lacksRoute: (status: number, body: ErrorLine) => boolean;
-/**
- * Reports whether a proxy may pass only those calls. Its 403 never shows that: a firewall gives
- * that to a single request, for what is in it.
- */
-export declare const mayHideRoute: (status: number) => boolean;
 /** An error of a whole batch is unknown, unless a node gives that error to whole batches. */
 export declare function ofBatch(problem: Problem): Problem;
 /** No command is sent before its session is open, whatever has become of that. */

@@ -1,9 +1,8 @@
 import { Problem } from "./answers.js";
-import type { Attempt, Flight, SessionFor } from "./lanes.js";
+import type { Flight, SessionFor } from "./lanes.js";
 import { type Machine } from "./machines.js";
 import type { Node, Nodes } from "./nodes.js";
 import { Exchange } from "./wire.js";
-export declare const needsTicket: ({ call }: Attempt) => boolean;
 export declare class Owners {
     private readonly nodes;
     /** The one that was used last is the last. */

@@ -73,7 +73,7 @@ export declare class Exchange {
     /** Of the last response. */
     origin: Origin;
     constructor(node: Node, machine: Machine, token: string, attempt: number, signal: AbortSignal, leaders: Leaders);
-    /** Asks for an ordered session, unless the node is of version 0.6, which refuses that. */
+    /** Asks for an ordered session. */
     openSession(replaces: Session | undefined): Promise<Session | Problem>;
     /** Resolves to whether the node has answered. */
     closeSession(session: Session): Promise<boolean>;
@@ -86,10 +86,8 @@ export declare class Exchange {
     batches(parts: readonly Part[], deliver: Deliver): Promise<Problem | undefined>;
     /** Sends lines of calls that are like one call. refuse reads a response that has no answers. */
     private sendCalls;
-    /** Sends a query, or a command with a key, as every version takes it. */
-    single(call: Call): Promise<Answer>;
     /** Creates, finds or drops a machine. */
-    private manage;
+    manage({ name: method, args, key }: Call): Promise<Answer>;
     /** Sends a request, and records what the response says about the machine. */
     private send;
     private request;

@@ -51,7 +51,9 @@ class Node(http.server.ThreadingHTTPServer):
 
     def __init__(self, cluster: Cluster) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
-        self.cluster, self.is_dead, self.is_old = cluster, False, False  # old: of version 0.6
+        self.cluster, self.is_dead = cluster, False
+        self.hidden: Optional[str] = None  # the path for which a proxy before it answers 404
+        self.lacks: Optional[str] = None  # the path for which it has no route
         self.refusal: Optional[str] = None  # it is cut off, and says so for a "request" or a "line"
         self.refused = 0
         # So an upload stays in the client's kernel, as it does before a slow link.
@@ -106,6 +108,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if self.server.is_dead:
             self.server.unanswered += self.path != "/livez"
             self.close_connection = True
+        elif self.path == self.server.hidden:
+            self.answer(404, "Not Found", kind="text/html")
+        elif self.path == self.server.lacks:
+            self.answer(404, {"error": "no_route", "message": "no route"})
         elif not self.server.cluster.accepts(self.headers.get("Authorization", "")):
             self.answer(401, {"error": "unauthenticated"})
         elif self.server.refusal and route == ["batch"]:
@@ -168,10 +174,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         for i, line in enumerate(lines):
             machine = line.get("machine", of_path)
             event: Dict[str, object] = {"id": "1.1", "value": machine}
-            if node.is_old and "machine" in line:
-                event = {"event": "end", "error": "malformed", "status": 400,
-                         "message": 'a line with follow cannot have "machine", but args'}
-            elif machine in node.cluster.leaderless:
+            if machine in node.cluster.leaderless:
                 event = {"event": "end", "error": "unavailable", "status": 503}
             elif "from" in line or "watch_keys" in line:
                 event = {"id": "1.1", "event": "alive"}
@@ -188,8 +191,6 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
     def manage(self, name: str, body: Any) -> None:
         cluster, key = self.server.cluster, self.headers.get("Idempotency-Key", "")
-        if self.server.is_old:
-            return self.answer(404, {"error": "no_route"})
         with cluster.lock:
             cluster.changes.append((self.command, self.path, key, body))
             status, answer = self.change(name, cluster.created.get(name), key, body)

@@ -2,10 +2,11 @@
 
 The node at TIDELOCK_OPEN_URL also has the machine shop. The one at TIDELOCK_REMOVED_URL was removed
 from its cluster, and the one at TIDELOCK_CUT_OFF_URL hears no other node. That one and the one at
-TIDELOCK_OLD_URL state no history. TIDELOCK_OTHER_URL and TIDELOCK_LOCKED_URL are separate clusters,
-the second with access control, and TIDELOCK_RESTORED_URL was restored from a backup of the first
-node. TIDELOCK_FILTERED_URL, TIDELOCK_FILTERED_OTHER_URL and TIDELOCK_FILTERED_RESTORED_URL lead to
-the first, the other and the restored cluster, through proxies that drop unknown response headers.
+TIDELOCK_BARE_URL are behind proxies that drop Raft-History in both directions. TIDELOCK_OTHER_URL
+and TIDELOCK_LOCKED_URL are separate clusters, the second with access control, and
+TIDELOCK_RESTORED_URL was restored from a backup of the first node. TIDELOCK_FILTERED_URL,
+TIDELOCK_FILTERED_OTHER_URL and TIDELOCK_FILTERED_RESTORED_URL lead to the first, the other and the
+restored cluster, through proxies that drop unknown response headers.
 """
 
 import os
@@ -116,8 +117,8 @@ class BadHosts(Names):
 class Clusters(Names):
     def setUp(self) -> None:
         super().setUp()
-        self.other, self.locked, self.restored, self.old = (
-            os.environ[f"TIDELOCK_{kind}_URL"] for kind in ("OTHER", "LOCKED", "RESTORED", "OLD"))
+        self.other, self.locked, self.restored, self.bare = (
+            os.environ[f"TIDELOCK_{kind}_URL"] for kind in ("OTHER", "LOCKED", "RESTORED", "BARE"))
         self.filtered = os.environ["TIDELOCK_FILTERED_URL"]
         self.filtered_other = os.environ["TIDELOCK_FILTERED_OTHER_URL"]
 
@@ -134,7 +135,7 @@ class Clusters(Names):
         def check(invoke: Callable[..., Any]) -> None:
             invoke("call", "add", [self.name])
 
-        for own in open_url(), self.old:
+        for own in open_url(), self.bare:
             for stranger in self.other, self.locked, self.restored:
                 self.hosts(stranger, own, own)
                 self.each_client(check, URL, timeout=0)

@@ -1,4 +1,4 @@
-"""What only Python has. It holds for the nodes of every version."""
+"""What only Python has."""
 
 import asyncio
 import collections

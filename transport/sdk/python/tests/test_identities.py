@@ -57,7 +57,7 @@ class Identities(Tenants):
         self.assertEqual(self.client.call("add", [self.name]), 1)
         self.assertTrue(self.has_sent(token))
 
-    def test_older_nodes_get_the_first_token_until_they_reject_it(self) -> None:
+    def test_without_the_route_the_first_token_serves_until_it_is_rejected(self) -> None:
         first, other = login(), login(tenant="b")
         self.client.token, self.next_token, self.statuses = first, other, [404] * 9
         self.assertEqual(self.client.call("add", [self.name]), 1)
@@ -145,7 +145,7 @@ class Identities(Tenants):
         asyncio.run(main())
 
     def test_a_stream_asks_for_its_unread_items_with_the_new_token(self) -> None:
-        for refusals in 0, 9:  # a new node, and an older one
+        for refusals in 0, 9:  # a proxy passes /v1/identity, or hides it
             self.setUp()
             events, token = self.watch_with_unread_event(), login(nonce=1)
             self.client.token, self.statuses = token, [404] * refusals

@@ -105,8 +105,6 @@ class Watches(Case):
         blocking = self.connect(URL, token=TOKENS["ann"])
         client = tidelock.AsyncClient(URL, token=TOKENS["ann"])
         self.addCleanup(lambda: asyncio.run(client.close()))
-        blocking.query("user")  # each learns the version of the node, which may take two attempts
-        asyncio.run(client.query("user"))
         events, later = blocking.watch(self.name), client.watch(self.name)
         blocking.token, client.token = token, async_token
         self.assertEqual(blocking.call("add", [self.name], timeout=10), 1)

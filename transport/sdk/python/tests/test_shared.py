@@ -136,7 +136,7 @@ class Shared(Case):
         self.together(USERS, lambda i: self.client.query("describe", ["x" * (20 << 10)]))
         self.together([f"for-a-proxy-{i}" for i in range(20)], lambda i: self.client.query("user"))
         connections = self.client._engine().nodes.current.connections
-        connections.takes_batches = False  # as an older node
+        connections.takes_batches = False  # as behind a proxy that drops the header
         self.together(USERS, lambda i: self.client.query("user"))
         self.assertEqual(self.relay.seen(SHARED), 0)
 

@@ -67,9 +67,8 @@ class Calls(Case):
 
     def test_go_on_after_401_unless_the_user_is_known_to_differ(self) -> None:
         def add(*tokens: Optional[str]) -> object:
-            client, given = self.connect(URL, token=TOKENS["ann"]), iter(tokens)
-            client.query("user")  # it learns the version of the node, which may take two attempts
-            client.token = lambda: next(given)
+            given = iter(tokens)
+            client = self.connect(URL, token=lambda: next(given))
             return client.call("add", [self.name], key=f"{self.name}{tokens[0]}")
 
         self.assertEqual([add("expired", TOKENS["ann"]), add(None, TOKENS["ann"])], [1, 2])

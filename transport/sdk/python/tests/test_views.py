@@ -8,7 +8,7 @@ import pickle
 import threading
 import time
 import tracemalloc
-from typing import Any, List
+from typing import Any, Callable, Dict, List
 from unittest import mock
 
 import tidelock
@@ -218,14 +218,14 @@ class Streams(Mocked):
         self.assertEqual(streams.next(PATIENCE), ("a", "a"))
         self.assertEqual([self.cluster.runs[name] for name in NAMES[:3]], [1, 1, 1])
 
-    def test_older_nodes_get_a_request_for_each_machine(self) -> None:
+    def test_a_proxy_may_demand_a_request_for_each_machine(self) -> None:
         for node in self.cluster.nodes:
-            node.is_old = True
+            node.hidden = "/v1/streams"
         self.follow_all(NAMES[:20])
 
-    def test_a_newer_node_is_preferred(self) -> None:
+    def test_a_node_without_such_a_proxy_is_preferred(self) -> None:
         for node in self.cluster.nodes[:2]:
-            node.is_old = True
+            node.hidden = "/v1/streams"
         self.follow_all(NAMES[:50])
         eventually(lambda: self.cluster.open <= 8)
 
@@ -234,6 +234,38 @@ class Streams(Mocked):
         streams.discard(NAMES[0])
         threading.Thread(target=self.client.close).start()
         self.assertRaises(StopIteration, streams.next, PATIENCE)
+
+
+class MissingRoutes(Mocked):
+    def check(self, kind: str, code: str, remedy: str) -> None:
+        node = self.cluster.nodes[0]
+        uses: Dict[str, Callable[[tidelock.Client], object]] = {
+            "/v1/sessions": lambda client: client.call("add"),
+            "/v1/batch": lambda client: client.query("count"),
+            "/v1/streams": lambda client: client.follow("count").next(PATIENCE),
+            "/v1/machines/a": lambda client: client.drop_machine("a"),
+        }
+        for path, use in uses.items():
+            setattr(node, kind, path)
+            client = self.connect(self.cluster.urls[0], attempt=1, timeout=0)
+            self.assertIn(remedy, self.ends(tidelock.Refused, code, use, client).message)
+        self.assertEqual(node.called, set())
+
+    def test_a_node_is_said_to_be_too_old(self) -> None:
+        self.check("lacks", "no_route", "0.9 or later")
+
+    def test_a_proxy_is_told_to_pass_them(self) -> None:
+        self.check("hidden", "no_answer", "must pass all routes")
+
+    def test_a_stream_with_on_status_keeps_trying(self) -> None:
+        node, errors = self.cluster.nodes[0], []
+        node.hidden = "/v1/streams"
+        client = self.connect(self.cluster.urls[0], attempt=0.1, timeout=0)
+        stream = client.follow("count", on_status=lambda _, error: errors.append(error))
+        self.assertRaises(TimeoutError, stream.next, 1)
+        node.hidden = None
+        self.assertEqual(stream.next(PATIENCE), "default")
+        self.assertIn("must pass all routes", str(errors[0]))
 
 
 class OldKeys(Mocked):
@@ -300,14 +332,6 @@ class Changes(Mocked):
         self.assertTrue(create("a", like="template"))
         self.assertTrue(drop("a", key=key))
         self.assertIn("a", self.cluster.created)
-
-    def test_older_nodes_are_passed_over(self) -> None:
-        for node in self.cluster.nodes[1:]:
-            node.is_old = True
-        self.assertTrue(all(self.client.create_machine(n, like="template") for n in NAMES[:9]))
-        self.cluster.nodes[0].is_old = True
-        error = self.ends(tidelock.Refused, "no_route", self.client.drop_machine, NAMES[0])
-        self.assertIn("version 0.7", error.message)
 
     def test_a_repeated_creation_leaves_no_session_open(self) -> None:
         client = self.connect(self.cluster.urls[0], attempt=PATIENCE)

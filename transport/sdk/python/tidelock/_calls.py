@@ -248,7 +248,7 @@ class Calls:
             is_undone = call.is_undone_by(answer)
             problem = answer if is_undone else call.note(answer)
             if not call.may_be_applied:
-                self._dispatcher.settle(call)  # so it is free to go to a node of any version
+                self._dispatcher.settle(call)  # the next attempt may be in another session
             mistakes += problem.is_mistake
             if problem.is_late or problem.is_mistake and self._nodes.are_all_mistaken(began):
                 break
@@ -256,7 +256,7 @@ class Calls:
             may_renew |= problem.is_token_old
             if problem.status == 401 and may_renew and self._may_have_new_token(call):
                 may_renew, pause = problem.is_token_old, 0
-            elif (problem.lacks_route or problem.is_rerouted or _shrink(call, problem)
+            elif (problem.is_rerouted or _shrink(call, problem)
                   or problem.is_mistake and mistakes < len(self._nodes.all)):
                 pause = 0
             elif problem.unapplied and expiries < MAX_EXPIRIES:

@@ -2,7 +2,6 @@
 
 import contextlib
 import math
-import os
 import threading
 import time
 from typing import Dict, Hashable, List, Optional, Sequence, Tuple, Union
@@ -18,7 +17,7 @@ from ._leaders import Leaders
 from ._machines import DEFAULT, Machine
 from ._nodes import Node, Nodes
 from ._outcomes import Answer, Problem, Result
-from ._sessions import OWN_KEY, Session
+from ._sessions import Session
 from ._tokens import Secret
 from ._wire import Call, Exchange, batch_body, shared_body
 
@@ -287,11 +286,9 @@ class Dispatcher:
         if lane.identifies:
             return await exchange.identify(board, deliver)
         if lane.locates:
-            return await exchange.locate(board, deliver, lane.is_single)
-        if lane.is_single:
-            if lane.manages:
-                return await exchange.manage(board, deliver)
-            return await exchange.single(board, deliver)
+            return await exchange.locate(board, deliver)
+        if lane.manages:
+            return await exchange.manage(board, deliver)
         if lane.needs_session and not flight.is_shared:
             problem = await self._number(flight, exchange)
             if problem:
@@ -345,7 +342,7 @@ class Dispatcher:
         finally:
             with self._lock:
                 if isinstance(opened, Session):
-                    history = opened.name.partition(".")[2]  # older nodes state it only here
+                    history = opened.name.partition(".")[2]  # a proxy may drop the header
                     self._note_history(machine, history, exchange.sent_at, True)
                     token, node = exchange.token, exchange.node
                     opened.touch(token)
@@ -368,11 +365,6 @@ class Dispatcher:
         problem = problem or outcomes.lost(NoAnswer(f"{url}: the answer is cut off", is_sent))
         if flight.interrupt.is_set:  # while callers still wait, only Nodes does that
             problem = problem.replace(is_rerouted=True)
-        if problem.lacks_route and flight.lane.is_single:
-            problem = problem.replace(lacks_route=False)
-        elif problem.lacks_route and attempts[0].call.ticket:
-            node.mark_old()
-            problem = outcomes.of_stranded(problem)
         if flight.is_upload and len(flight.attempts) == 1:
             problem = problem.replace(upload_began=flight.began)
         is_detour = not flight.lane.is_local and node is not self._nodes.of(machine)
@@ -452,7 +444,7 @@ class Dispatcher:
 def _owner(token: Secret, node: Node, machine: Machine) -> _Owner:
     """A session serves the renewals of its token, at all nodes that state the same history.
 
-    A node that states none has its own sessions, as it may be too old for those of another.
+    A node whose history a proxy hides has its own sessions, as it may be of another cluster.
     """
     return token.claims or token, node.connections.history or node, machine.path
 
@@ -462,8 +454,6 @@ def _mark_sent(flight: Flight, sent: List[Attempt]) -> List[Call]:
     now = time.monotonic()
     sent[:] = [a for a in sent if a.answer is None and a.flight is flight and a.call.deadline > now]
     for attempt in sent:
-        if flight.lane.is_single and flight.lane.needs_session:
-            attempt.call.key = f"{OWN_KEY}key:{os.urandom(16).hex()}"
         if attempt.begun or attempt.call.admit():
             attempt.is_sent = True
         else:

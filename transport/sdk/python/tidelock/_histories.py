@@ -43,7 +43,7 @@ def history_in(response: Response, refusal: bytes = b"") -> Optional[History]:
 def choose(own: History, answers: List[Optional[History]], silent: int) -> History:
     """Returns the history for a client that has had own so far.
 
-    An answer is None if the node is of version 0.7 or earlier, and states no history. silent counts
+    An answer is None if a proxy drops the header Raft-History in both directions. silent counts
     the nodes without an answer that may have the history own.
     """
     with_ancestors = {h.id: h for h in (own, *answers) if h and h.after}
@@ -56,12 +56,12 @@ def choose(own: History, answers: List[Optional[History]], silent: int) -> Histo
     ranked = sorted(related or by_id.values(), key=lambda h: -votes[h.id])
     if not ranked or len(ranked) > 1 and votes[ranked[0].id] == votes[ranked[1].id]:
         return own
-    best, old = ranked[0], answers.count(None)
+    best, untold = ranked[0], answers.count(None)
     if own == NO_HISTORY:
         has_ancestor = any(best.descends_from(h.id) for h in known)
-        return best if has_ancestor or votes[best.id] >= old else own
+        return best if has_ancestor or votes[best.id] >= untold else own
     # A separate cluster must have taken the place of most nodes. An outage does not suffice.
-    return best if related or votes[best.id] > old + silent else own
+    return best if related or votes[best.id] > untold + silent else own
 
 
 def is_settled(own: History, answers: List[Optional[History]], nodes: int) -> bool:

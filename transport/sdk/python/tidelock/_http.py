@@ -94,7 +94,7 @@ class Connections:
         self.heard_at = -math.inf  # when the last response began
         self.traffic = Traffic()
         self.takes_batches = False  # it has announced the route for the batches of many users
-        self.node_id: Optional[str] = None  # None: a gateway, or a node of version 0.7 or earlier
+        self.node_id: Optional[str] = None  # None: a gateway, or a proxy that drops the header
         self.shared_until = -math.inf
         self.history: Optional[History] = None  # as the node has last stated it
         self.unreached_at = -math.inf  # when the address has last failed to take a connection

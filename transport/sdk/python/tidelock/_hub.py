@@ -18,13 +18,12 @@ from . import _outcomes as outcomes
 from ._http import NoAnswer, Request
 from ._jobs import Interrupt, Loop
 from ._machines import Machine
-from ._nodes import Node, Nodes, Settings, segment
+from ._nodes import Node, Nodes, Settings
 from ._outcomes import Problem
 from ._sockets import Patience
 from ._tokens import Secret
-from ._values import dump
-from ._wire import (Events, headers_for, is_stream, message_of, option_headers, problem_of,
-                    watch_path)
+from ._values import decode, dump
+from ._wire import Events, headers_for, is_stream, problem_of
 
 Message = Dict[str, Any]  # the data of an event of POST /v1/streams
 
@@ -78,11 +77,10 @@ class Subscription:
 class _Group:
     """The streams that share a connection. It is mixed if they have several tokens."""
 
-    def __init__(self, machine: Optional[Machine], is_single: bool) -> None:
+    def __init__(self, machine: Optional[Machine]) -> None:
         self.machine = machine  # None: it is named
         self.node: Optional[Node] = None  # the node that serves the group's watches of keys
         self.credit = 0  # see Hub._merge
-        self.is_single = is_single  # for a node of version 0.5
         self.members: Dict[Subscription, Secret] = {}  # with their tokens
         self.size = 0
         self.connection: Optional[_Connection] = None
@@ -95,7 +93,7 @@ class _Group:
     def has_room(self, size: int, added: List[Secret], may_mix: bool) -> bool:
         """Reports whether streams with these tokens, and this size in all, can join."""
         most = MAX_STREAMS if self.machine else MAX_NAMED_STREAMS
-        if self.is_single or len(self.members) + len(added) > most:
+        if len(self.members) + len(added) > most:
             return False
         tokens = [*added, *self.members.values()]
         if len(set(tokens)) > 1:
@@ -140,7 +138,7 @@ class Hub:
                 group = self._find_named(s, token)
             else:
                 node = s.node or self._nodes.of(s.machine)
-                group = self._find(s, token, node) or _Group(s.machine, node.is_old())
+                group = self._find(s, token, node) or _Group(s.machine)
             group.node = group.node or s.node
             self._groups[group] = None
             group.members[s], s.group, s.is_served = token, group, False
@@ -211,8 +209,6 @@ class Hub:
 
     def _find(self, s: Subscription, token: Secret, node: Node) -> Optional[_Group]:
         """Returns a group with room. It prefers one of the token, as quotas count connections."""
-        if node.is_old():
-            return None
         may_mix = node.may_mix() and token != s.refused
         groups = [group for group in self._groups
                   if group.machine is s.machine and group.node in (None, node)]
@@ -239,7 +235,7 @@ class Hub:
             if group.connection is None and (is_short or token in group.members.values()):
                 if group.has_room(s.size, [token], may_mix):
                     return group
-        new = _Group(None, False)
+        new = _Group(None)
         if is_short:
             fitting = [group for group in groups if group.has_room(s.size, [token], may_mix)]
             self._merge(fitting, new, s.size, token, may_mix)
@@ -353,17 +349,9 @@ class Hub:
     def _request(self, c: _Connection) -> Request:
         group, path = c.group, c.group.machine.path if c.group.machine else "/v1"
         headers = headers_for(c.token or Secret(), self._settings.attempt)
-        if not group.is_single:
-            body = b"\n".join(s.line(token if c.token is None else None, not group.machine)
-                              for s, token in group.members.items())
-            return Request("POST", path + "/streams", body, headers)
-        s = next(iter(group.members))
-        headers.update(option_headers(s.options))
-        if s.after:
-            headers["Last-Event-ID"] = s.after
-        if s.kind == "follow":
-            return Request("POST", f"{path}/queries/{segment(s.name)}?follow", s.args, headers)
-        return Request("GET", path + watch_path(s.kind, s.name), None, headers)
+        body = b"\n".join(s.line(token if c.token is None else None, not group.machine)
+                          for s, token in group.members.items())
+        return Request("POST", path + "/streams", body, headers)
 
     async def _read(self, c: _Connection, request: Request) -> None:
         path = c.group.machine.path if c.group.machine else "/v1"
@@ -373,26 +361,20 @@ class Hub:
                 await link.connect()
                 await link.send(request)
                 if not is_stream(link):
-                    status = link.response.status  # 0.6 wants a token in the header, as may a proxy
+                    status = link.response.status  # a proxy may want a token in the header
                     if c.token is None and status < 500 and status not in (408, 421, 429):
                         return self._split(c, c.node.mark_unmixed)
                     problem = await problem_of(link, c.node.describe(path))
-                    # 0.6 checks the rights for the machine default, and a proxy may hide the path.
-                    is_stranger = status == 401 and not problem.proxy_status
-                    if not c.group.machine and (status in (403, 404, 405) or is_stranger):
+                    if not c.group.machine and status in (403, 404, 405):  # or hide the path
                         self._split(c, c.node.mark_unnamed)
                     return
                 events = Events()
                 while part := await link.read():
-                    for fields in events.add(part):
-                        message = message_of(fields, request, c.group.is_single)
-                        if not c.group.machine and _refuses(message, "machine"):
-                            return self._split(c, c.node.mark_unnamed)
-                        if c.token is None and _refuses(message, "token"):
-                            return self._split(c, c.node.mark_unmixed)
+                    for data in events.add(part):
+                        message = decode(data)
                         if "error" in message and outcomes.of_line(message).is_unavailable():
                             link.abandon_node()
-                        self._deliver(c, message, len(fields[b"data"]))
+                        self._deliver(c, message, len(data))
         except NoAnswer as error:
             problem = outcomes.lost(error)
         finally:
@@ -444,7 +426,6 @@ class Hub:
             if c.group.connection is not c:
                 return
             problem = outcomes.of_streams(problem)
-            problem.lacks_route &= not c.group.is_single
             problem.is_rerouted = c.interrupt.is_set
             self._nodes.note(c.node, problem, c.group.machine)
             c.group.connection = None
@@ -462,8 +443,3 @@ class Hub:
                 c.group.connection = None
                 for s in list(c.group.members):
                     self._detach(s, None)
-
-
-def _refuses(message: Message, member: str) -> bool:
-    """Reports whether a message is the answer of version 0.6 to a line with a newer member."""
-    return message.get("event") == "end" and f'cannot have "{member}"' in message.get("message", "")

@@ -19,13 +19,13 @@ from ._wire import Call
 CLAIMS_SECONDS = 10  # for which the answer of a node is used
 MAX_ISSUERS = 256  # whose answers are kept
 
-Names = Optional[FrozenSet[str]]  # of the claims of an identity; None: the node cannot tell
+Names = Optional[FrozenSet[str]]  # of the claims of an identity; None: see Verdict.UNTOLD
 
 
 class Verdict(enum.Enum):
     SAME = "same"
     OTHER = "other"
-    UNTOLD = "untold"  # the node is of version 0.7 or earlier, or a proxy hides the route
+    UNTOLD = "untold"  # a proxy hides the route
 
 
 class Identities:

@@ -72,18 +72,18 @@ def extend_deadlines(attempts: Iterable[Attempt], answered_at: float) -> None:
 class Lane:
     """The attempts that can share a request: those of one token, or in a shared lane of any."""
 
-    def __init__(self, name: Hashable, call: Call, is_single: bool, is_shared: bool) -> None:
+    def __init__(self, name: Hashable, call: Call, is_shared: bool) -> None:
         self.is_shared = is_shared
         self.shares: Dict[Secret, int] = {}  # of a shared lane: the calls of each token in it
-        self.name, self.is_single = name, is_single  # single: for a node without batches
-        self.machine, self.manages = call.machine, call.kind == "manage"
+        self.name, self.machine = name, call.machine
+        self.manages = call.kind == "manage"  # such a call has its own lane and request
         self.is_local = call.is_local
         # Its flights count for this name. One machine creates and drops all others.
         self.account = "" if self.manages else call.machine.name
         self.is_capped = self.manages or not call.machine.is_own  # by MAX_MACHINE_FLIGHTS
         self.needs_session = call.is_command and call.key is None and call.ticket is None
         self.locates, self.identifies = call.locates, call.kind == "identify"
-        self.waits = call.kind == "await" or is_single and call.wait_until is not None
+        self.waits = call.kind == "await"
         self.queue: Deque[Attempt] = collections.deque()
         self.flights: List[Flight] = []
         self.has_timer = False
@@ -103,7 +103,7 @@ class Lane:
     def take(self, max_bytes: int) -> List[Attempt]:
         taken: List[Attempt] = []
         size = 0
-        most: float = 1 if self.is_single else MAX_BATCH_CALLS
+        most: float = MAX_BATCH_CALLS
         while self.queue:
             attempt = self.queue[0]
             size += _sharing_size(attempt) if self.is_shared else attempt.size
@@ -167,7 +167,7 @@ class Lanes:
             self._launch(flight)
             flight.is_launched = True
             return None
-        is_alone = lane.is_single or not (lane.flights or self._is_crowded and not lane.waits)
+        is_alone = lane.manages or not (lane.flights or self._is_crowded and not lane.waits)
         if may_block and (is_alone and not lane.queue or sys.is_finalizing()):
             is_held = self._may_hold(lane)
             is_large = attempt.size > SMALL_BYTES
@@ -183,7 +183,7 @@ class Lanes:
         lane.queue.append(attempt)
         if lane.is_shared:
             lane.shares[attempt.token] = lane.shares.get(attempt.token, 0) + 1
-        if len(lane.queue) == 1 or lane.is_single:  # else a flight or a timer is on its way
+        if len(lane.queue) == 1 or lane.manages:  # else a flight or a timer is on its way
             self._pump(lane)
         return None
 
@@ -224,7 +224,7 @@ class Lanes:
         for attempt in flight.attempts:
             attempt.flight = flight
         size = sum(map(_size_of, flight.attempts))
-        is_cut = flight.is_full and size > 0 and not lane.is_single
+        is_cut = flight.is_full and size > 0
         flight.is_upload = not lane.is_shared and (size > SMALL_BYTES or is_cut)
         if flight.is_upload:
             self.uplink.begin(flight, size)
@@ -300,29 +300,25 @@ class Lanes:
 
     def _lane_of(self, attempt: Attempt) -> Lane:
         call = attempt.call
-        needs_batch = call.ticket or attempt.begun
         node = self._nodes.for_call(call.machine, call.is_local, call.locates)
-        is_single = not needs_batch and node.is_old()
         group: Hashable = call.is_command and call.key is None  # it needs a session
         if call.ticket:
             group = call.ticket.session
         elif call.kind == "manage":
-            group, is_single = call, True
-        elif is_single and call.wait_until is not None:
-            group = call  # such a node needs a connection for each waiting command
+            group = call
         elif call.kind in ("await", "locate", "identify"):
             group = call.kind
         if attempt.token != self._last_token:
             if self._last_token is not None:
                 self._mixed_until = attempt.queued_at + MIXED_SECONDS
             self._last_token = attempt.token
-        kind = call.machine, group, is_single, call.is_local, call.history
+        kind = call.machine, group, call.is_local, call.history
         is_mixed = attempt.queued_at < self._mixed_until  # else one token has the client to itself
-        is_shared = is_mixed and not is_single and self._may_share(attempt, node, kind)
+        is_shared = is_mixed and self._may_share(attempt, node, kind)
         name = kind if is_shared else (kind, attempt.token)
         lane = self._lanes.get(name)
         if lane is None:
-            lane = self._lanes[name] = Lane(name, call, is_single, is_shared)
+            lane = self._lanes[name] = Lane(name, call, is_shared)
         return lane
 
     def _may_share(self, attempt: Attempt, node: Node, name: Hashable) -> bool:
@@ -337,7 +333,7 @@ class Lanes:
         return token.is_named and is_new and is_plain and has_room and node.may_share()
 
     def _may_hold(self, lane: Lane) -> bool:
-        return lane.waits and (lane.is_single or self._held < MAX_HELD)
+        return lane.waits and self._held < MAX_HELD
 
     def _has_room(self, lane: Lane) -> bool:
         """Reports whether a prompt flight may begin. Slow machines leave room for the others."""
@@ -459,7 +455,7 @@ class Lanes:
         """Returns the seconds for which a queue waits, so that it forms a batch."""
         slow = time.monotonic() - SLOW_SECONDS
         eager = 1 if self._is_crowded else EAGER_FLIGHTS
-        is_due = lane.is_single or sum(f.began > slow for f in lane.flights) < eager
+        is_due = lane.manages or sum(f.began > slow for f in lane.flights) < eager
         return 0 if is_due else SLOW_SECONDS
 
     def _make_room(self, lane: Lane) -> float:

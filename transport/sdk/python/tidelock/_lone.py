@@ -42,7 +42,7 @@ class Lone:
         """Returns the answer, a request for the Dispatcher to finish, or None if none was sent."""
         node, now = self._nodes.for_call(call.machine, call.is_local), time.monotonic()
         is_plain = call.kind in ("query", "command") and len(call.args) <= MAX_LONE_BYTES
-        if not is_plain or now >= call.deadline or node.is_old():
+        if not is_plain or now >= call.deadline:
             return None
         connections = node.connections
         connections.route.host.refresh()

@@ -21,7 +21,7 @@ from ._tokens import Token
 from ._values import Encode
 
 UNSHARED_SECONDS = 600  # after which an address that has refused a shared request gets another
-OLD_SECONDS = 60  # after which a node without batches is asked for them again
+SPLIT_SECONDS = 60  # the same, for a request with the streams of several tokens or machines
 # A node that is quiet for this long is asked whether it lives. After half as long again, so are the
 # others. A node that has answered before gets more time, as leaving it ends all its requests.
 NEW_NODE_SECONDS = 0.15
@@ -57,7 +57,7 @@ class Node:
         self.root, self.path = root, path  # path: of the client's own machine
         self.connections = connections
         self.is_gone = False  # its name no longer has the address
-        self.left_at = self.mistaken_at = self._old_until = self._unmixed_until = 0.0
+        self.left_at = self.mistaken_at = self._unmixed_until = 0.0
         self._unnamed_until = self._unshared_until = 0.0
         self.is_down = False  # it has failed to answer, and has not answered a probe since
         self.recheck_at = self.identify_at = 0.0  # the earliest times of the next probes
@@ -69,33 +69,28 @@ class Node:
         """Returns the URL of a path, and the address, for a message."""
         return self.connections.describe(self.root + path)
 
-    def is_old(self) -> bool:
-        """Reports whether it lacks sessions, batches and shared streams, as version 0.5 does."""
-        return time.monotonic() < self._old_until
-
-    def mark_old(self) -> None:
-        self._old_until = time.monotonic() + OLD_SECONDS
+    # A proxy may refuse each of the next three kinds of request.
 
     def may_share(self) -> bool:
-        """Reports whether the calls of several tokens may share a request, as after 0.8."""
+        """Reports whether the calls of several tokens may share a request."""
         return self.connections.takes_batches and time.monotonic() >= self._unshared_until
 
     def mark_unshared(self) -> None:
         self._unshared_until = time.monotonic() + UNSHARED_SECONDS
 
     def may_mix(self) -> bool:
-        """Reports whether the streams of a request may have their own tokens, as after 0.6."""
+        """Reports whether the streams of a request may have their own tokens."""
         return time.monotonic() >= self._unmixed_until
 
     def mark_unmixed(self) -> None:
-        self._unmixed_until = time.monotonic() + OLD_SECONDS
+        self._unmixed_until = time.monotonic() + SPLIT_SECONDS
 
     def may_name(self) -> bool:
-        """Reports whether the streams of a request may name their machines, as after 0.6."""
-        return time.monotonic() >= self._unnamed_until and not self.is_old()
+        """Reports whether the streams of a request may name their machines."""
+        return time.monotonic() >= self._unnamed_until
 
     def mark_unnamed(self) -> None:
-        self._unnamed_until = time.monotonic() + OLD_SECONDS
+        self._unnamed_until = time.monotonic() + SPLIT_SECONDS
 
 
 class _Poll:
@@ -250,8 +245,6 @@ class Nodes:
 
     def note(self, node: Node, problem: Problem, machine: Optional[Machine]) -> None:
         """Learns from a request that has failed. That may have been of no single machine."""
-        if problem.lacks_route:
-            node.mark_old()
         if problem.is_mistake:
             node.mistake, node.mistaken_at = problem.message, time.monotonic()
         is_stranger = problem.code == "other_history"

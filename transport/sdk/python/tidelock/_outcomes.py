@@ -35,6 +35,7 @@ KEY_SECONDS = 3450  # the hour for which a cluster keeps a key, less a margin fo
 CANCELLED = -1  # the status of an attempt that the client has ended
 
 _TRANSIENT_STATUSES = (0, 408, 421, 429, 502, 503, 504)
+_HIDING_STATUSES = (404, 405)
 _ERROR_MEMBERS = {"error", "message", "outcome", "leader", "line"}
 # The errors that come from the configuration of one node, and those that end any whole batch. A
 # node reports all other lasting errors of a batch in its lines.
@@ -60,7 +61,6 @@ class Result:
 
 class Problem:
     proxy_status: int = 0
-    lacks_route: bool = False  # the request can be repeated at once, as version 0.5 takes it
     is_mistake: bool = False  # no repetition at the same node helps, but one at another may
     is_rerouted: bool = False  # the client has ended the request, as another node answers sooner
     is_of_sharing: bool = False  # a shared request was refused; each token needs its own request
@@ -92,6 +92,10 @@ class Problem:
         """Reports whether the node cannot reach a leader, which another node may."""
         return (self.status, self.code) == (503, "unavailable")
 
+    def is_hidden(self) -> bool:
+        """Reports whether a proxy has not found the route. It may do so for a moment only."""
+        return self.proxy_status in _HIDING_STATUSES
+
     def is_oversize(self) -> bool:
         """Reports whether a whole request was too large, as for a proxy. That proves nothing."""
         return self.status == 413 and self.outcome is Outcome.UNKNOWN
@@ -99,7 +103,7 @@ class Problem:
     def blames_node(self) -> bool:
         """Reports whether the next request should go to another node."""
         is_faulty = self.is_transient() or self.is_mistake or self.outcome is Outcome.UNKNOWN
-        return is_faulty and not (self.lacks_route or self.is_oversize() or self.is_of_sharing)
+        return is_faulty and not (self.is_oversize() or self.is_of_sharing)
 
     def is_outage(self) -> bool:
         """Reports whether other requests would fail too, whatever their user and route."""
@@ -174,11 +178,13 @@ def of_response(response: Response, body: Any, url: str) -> Problem:
         return Problem("too_large", f"{url}: the request is too large for a proxy; raise its "
                        "limit, which is client_max_body_size in nginx", Outcome.UNKNOWN, status)
     if status < 400 or not _is_error(body, status):
-        # A proxy that was set up for version 0.5 may know only its routes.
-        return Problem("no_answer", f"{url}: a proxy has answered {status}", Outcome.UNKNOWN, 0,
-                       retry_after, proxy_status=status, lacks_route=status in (404, 405),
+        remedy = "; it must pass all routes below /v1" if status in _HIDING_STATUSES else ""
+        return Problem("no_answer", f"{url}: a proxy has answered {status}{remedy}",
+                       Outcome.UNKNOWN, 0, retry_after, proxy_status=status,
                        is_mistake=status == 407)
-    code = body["error"]
+    code, message = body["error"], str(body.get("message", ""))
+    if (status, code) == (404, "no_route"):
+        message = f"{url}: {message}; check the URL, and that the node runs Tidelock 0.9 or later"
     is_proven = bool(header("x-request-id") and "no-store" in (header("cache-control") or "")
                      and not header("raft-index")
                      and (status != 401 or "tidelock" in (header("www-authenticate") or "")))
@@ -187,9 +193,8 @@ def of_response(response: Response, body: Any, url: str) -> Problem:
         outcome = Outcome.UNKNOWN
     if is_proven and status == 500 and code != "error":
         outcome = Outcome.APPLIED
-    return Problem(code, str(body.get("message", "")), outcome, status, retry_after,
-                   proxy_status=0 if is_proven else status, is_mistake=(status, code) in _MISTAKES,
-                   lacks_route=(status, code) in ((404, "no_route"), (501, "no_sessions")))
+    return Problem(code, message, outcome, status, retry_after,
+                   proxy_status=0 if is_proven else status, is_mistake=(status, code) in _MISTAKES)
 
 
 def _is_error(body: Any, status: int) -> bool:
@@ -215,11 +220,6 @@ def of_sharing(problem: Problem) -> Problem:
 def of_preparation(problem: Problem) -> Problem:
     """Is the problem of calls for which no session could be opened, or no identity checked."""
     return problem.replace(outcome=Outcome.UNSENT)
-
-
-def of_stranded(problem: Problem) -> Problem:
-    """Is that of a command with a seq at a node without sessions: it needs a newer one (rule 5)."""
-    return problem.replace(status=0, lacks_route=False)
 
 
 def of_streams(problem: Problem) -> Problem:

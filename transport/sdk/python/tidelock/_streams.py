@@ -68,6 +68,7 @@ class Reader:
         self._reported_code: Optional[str] = None
         self._source = engine.settings.token  # what has given the last token
         self._tokenless = 0.0  # the seconds of waiting for a valid token
+        self._routeless = 0.0  # likewise, for a proxy to pass the first request
         self._prepared: Optional[Tuple[Any]] = None  # the next item
         self._question: Optional[Attempt] = None  # about the identity of a new token
         self._attached_with: Optional[tokens.Secret] = None  # the token of the unread items
@@ -262,7 +263,7 @@ class Reader:
 
     def _recover(self, problem: Problem) -> None:
         """Plans the next attempt, or raises the problem that ends the stream."""
-        if problem.lacks_route or problem.is_rerouted or self._engine.hub.is_closed:
+        if problem.is_rerouted or self._engine.hub.is_closed:
             return
         if self._skipped < problem.other_addresses:  # one attempt may dial all of a name
             self._skipped += 1
@@ -279,13 +280,16 @@ class Reader:
             may_pass = tokens.ask(self._engine.settings) != self._subscription.refused
         is_of_token = problem.status == 401 or problem.code == "no_token"
         is_locked_out = is_of_token and self._tokenless >= _patience(self._engine)
+        is_of_route = problem.is_hidden() and not self._was_served
+        lacks_route = is_of_route and self._routeless >= _patience(self._engine)
         # Without on_status, the reader would never learn why it gets nothing.
-        if not may_pass or is_locked_out and not self._on_status:
+        if not may_pass or (is_locked_out or lacks_route) and not self._on_status:
             raise self._end(problem)
         self._failures += 1
         pause = problem.pause(self._failures)
         self._retry_at = time.monotonic() + pause
         self._tokenless = self._tokenless + pause if is_of_token else 0
+        self._routeless = self._routeless + pause if is_of_route else 0
         if is_locked_out and problem.code != self._reported_code:
             self._reported = None  # it has gone offline for another cause
         self._report(False, Refused(problem.code, problem.message))
@@ -306,7 +310,7 @@ class Reader:
 
 
 def _patience(engine: Engine) -> float:
-    """Returns the seconds for which a stream waits for a token."""
+    """Returns the seconds for which a stream waits for a token or a route."""
     return max(engine.settings.timeout, engine.settings.attempt)
 
 

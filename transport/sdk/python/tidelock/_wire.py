@@ -1,4 +1,4 @@
-"""The requests for calls: sessions and batches, and the single calls of version 0.5."""
+"""The requests for calls: sessions and batches, and the requests about machines."""
 
 import functools
 import math
@@ -163,23 +163,6 @@ class Exchange:
                 deliver(answers)
         return None
 
-    async def single(self, board: Board, deliver: Deliver) -> Optional[Problem]:
-        """Sends a query, or a command with a key, as every version takes it."""
-        with self._link() as link:
-            await link.connect()
-            for call in board():
-                if call.kind == "await":
-                    deliver([(0, Result(True, 0))])  # the command itself waits at such a node
-                    continue
-                link.patience.on_uploaded = self.on_uploaded
-                if call.wait_until is not None:
-                    _hold(link, call.wait())
-                if (await link.send(self._single_request(call))).status != 200:
-                    return await problem_of(link, self._url)
-                answer = decode(await link.read_all(MAX_LINE_BYTES))
-                deliver([(0, Result(answer["value"], int(answer["index"])))])
-        return None
-
     async def manage(self, board: Board, deliver: Deliver) -> Optional[Problem]:
         """Creates, finds or drops a machine."""
         with self._link() as link:
@@ -191,13 +174,13 @@ class Exchange:
                 headers = {**self._headers, **({"Idempotency-Key": call.key} if call.key else {})}
                 response = await link.send(Request(call.name, path, call.args or None, headers))
                 if response.status not in (200, 201):
-                    return _of_managing(await problem_of(link, self._url), self.node)
+                    return await problem_of(link, self._url)
                 answer = decode(await link.read_all(MAX_ERROR_BYTES))
                 deliver([(0, Result(answer[_MANAGED[call.name]], 0))])
         return None
 
     async def identify(self, board: Board, deliver: Deliver) -> Optional[Problem]:
-        """Delivers the names of the claims of an identity, or None if the node cannot tell."""
+        """Delivers the names of the claims of an identity, or None if a proxy hides them."""
         with self._link() as link:
             await link.connect()
             calls, names = board(), None
@@ -211,26 +194,21 @@ class Exchange:
             deliver([(i, Result(names, 0)) for i in range(len(calls))])
         return None
 
-    async def locate(self, board: Board, deliver: Deliver, is_single: bool) -> Optional[Problem]:
+    async def locate(self, board: Board, deliver: Deliver) -> Optional[Problem]:
         """Begins watches, delivers the first id of each with the node, and ends them."""
         with self._link() as link:
             await link.connect()
             calls = board()
             if not calls:
                 return None
-            if is_single:
-                kind = calls[0].name
-                request = self._request("GET", watch_path(kind, calls[0].options[kind]), None)
-            else:
-                body = b"\n".join(dump(call.options) for call in calls)
-                request = self._request("POST", "/streams", body)
-            await link.send(request)
+            body = b"\n".join(dump(call.options) for call in calls)
+            await link.send(self._request("POST", "/streams", body))
             if not is_stream(link):
                 return await problem_of(link, self._url)
             events, unheard = Events(), set(range(len(calls)))
             while unheard and (part := await link.read()):
-                for fields in events.add(part):
-                    message = message_of(fields, request, is_single)
+                for data in events.add(part):
+                    message = decode(data)
                     unheard.discard(message["stream"])
                     deliver([(message["stream"], Result((message["id"], self.node), 0)
                               if "id" in message else outcomes.of_line(message))])
@@ -247,24 +225,6 @@ class Exchange:
 
     def _request(self, method: str, path: str, body: Optional[bytes]) -> Request:
         return Request(method, self._path + path, body, self._headers)
-
-    def _single_request(self, call: Call) -> Request:
-        headers = {**self._headers, **option_headers(call.options)}
-        if call.key is not None:
-            headers["Idempotency-Key"] = call.key
-        if call.wait_until is not None:
-            headers["Raft-Wait"] = duration(call.wait())
-        path = ("/queries/" if call.kind == "query" else "/commands/") + segment(call.name)
-        return Request("POST", self._path + path, call.args, headers)
-
-
-def _of_managing(problem: Problem, node: Node) -> Problem:
-    """Lets a request go on to the other nodes if this one is too old for it."""
-    if (problem.status, problem.code) != (404, "no_route"):
-        return problem
-    url = node.describe("")
-    message = f"{url}: creating and dropping machines needs a node of version 0.7 or later"
-    return problem.replace(message=message, is_mistake=True)
 
 
 def _is_unavailable(answer: Answer) -> bool:
@@ -331,16 +291,8 @@ def headers_for(token: Secret, attempt: float) -> Dict[str, str]:
     return headers
 
 
-def option_headers(options: Dict[str, Any]) -> Dict[str, str]:
-    return {"Raft-" + name.replace("_", "-"): str(value) for name, value in options.items()}
-
-
 def duration(seconds: float) -> str:
     return f"{math.ceil(seconds * 1000)}ms"
-
-
-def watch_path(kind: str, name: str) -> str:
-    return f"/{kind.replace('_', '-')}/{urllib.parse.quote(name, safe='')}"
 
 
 async def problem_of(link: Link, url: str) -> Problem:
@@ -384,35 +336,20 @@ class Events:
 
     def __init__(self) -> None:
         self._lines = Lines()
-        self._fields: Dict[bytes, bytes] = {}
+        self._data: Optional[bytes] = None
 
-    def add(self, part: bytes) -> List[Dict[bytes, bytes]]:
-        """Returns the fields of each event that a part completes, if it has data."""
+    def add(self, part: bytes) -> List[bytes]:
+        """Returns the data of each event that a part completes, if it has any."""
         events = []
         for line in self._lines.add(part):
-            if line:
-                name, _, value = line.partition(b": ")
-                self._fields[name] = value
-                continue
-            if b"data" in self._fields:
-                events.append(self._fields)
-            self._fields = {}
+            if line.startswith(b"data: "):
+                self._data = line[len(b"data: "):]
+            elif not line and self._data is not None:
+                events.append(self._data)
+                self._data = None
         return events
 
 
 def is_stream(link: Link) -> bool:
     content_type = (link.response.getheader("content-type") or "").lower()
     return link.response.status == 200 and content_type.startswith("text/event-stream")
-
-
-def message_of(fields: Dict[bytes, bytes], request: Request, is_single: bool) -> Dict[str, Any]:
-    """Returns an event as POST /v1/streams has it, also that of a request for a single stream."""
-    data: Dict[str, Any] = decode(fields[b"data"])
-    if not is_single:
-        return data
-    message = {name.decode(): fields[name].decode() for name in (b"id", b"event") if name in fields}
-    if "id" not in message:
-        status = 401 if data["error"] == "unauthenticated" else 403
-        return {**data, "stream": 0, "event": "end", "status": status}
-    is_of_watch = "event" not in message and request.method == "GET"
-    return {**({"value": data} if is_of_watch else data), **message, "stream": 0}
