@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { execFile } from "node:child_process";
 import test from "node:test";
-import { setImmediate as turn } from "node:timers/promises";
+import { setTimeout as pause } from "node:timers/promises";
 import { inspect, promisify } from "node:util";
 import { Client } from "tidelock";
 import { onMockClock, sleep } from "./mock-clock.mjs";
@@ -22,7 +22,7 @@ function connect(t, options) {
 }
 
 async function eventually(holds) {
-  for (const end = Date.now() + 60000; !(await holds()); await turn()) {
+  for (const end = Date.now() + 60000; !(await holds()); await pause(2)) {
     assert.ok(Date.now() < end, "the condition does not come true");
   }
 }
@@ -230,7 +230,7 @@ test("a page has one connection for all machines, or for each if a proxy demands
         got.push((await stream.next()).value);
         void stream.next();
       }
-      while (cluster.open !== ${requests}) await new Promise(setImmediate);
+      while (cluster.open !== ${requests}) await new Promise((resolve) => setTimeout(resolve, 2));
       console.log(...got, cluster.open)`);
     assert.equal(output, `default a b ${requests}`);
   }
