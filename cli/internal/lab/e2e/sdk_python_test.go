@@ -20,8 +20,8 @@ func oldestPython(t *testing.T) string {
 	return strings.TrimSpace(string(path))
 }
 
-// TestSDKInPython runs the tests in transport/sdk/python/tests on the oldest Python, and on
-// the usual one those that depend most on the interpreter. support.py there describes their nodes.
+// TestSDKInPython runs the tests in transport/sdk/python/tests. Most run on the oldest Python
+// only, since the drivers use the usual one. support.py there describes their nodes.
 func TestSDKInPython(t *testing.T) {
 	certs := makeCertificates(t)
 	flags := append(tlsFlags("api.tls", certs, "node-1"), "--script", appScript(t))
@@ -42,8 +42,10 @@ func TestSDKInPython(t *testing.T) {
 			t.Errorf("%s has failed: %v", python, err)
 		}
 	}
-	both := []string{"test_values", "test_process", "test_exceptions"}
-	t.Run("usual", func(t *testing.T) { run(t, python(), append(both, "test_gevent")...) })
+	both := []string{"test_values", "test_process"}
+	t.Run("usual", func(t *testing.T) {
+		run(t, python(), append(both, "test_exceptions", "test_gevent")...)
+	})
 	t.Run("oldest", func(t *testing.T) {
 		run(t, oldestPython(t), append(both, "test_time", "test_order", "test_users", "test_growth",
 			"test_views", "test_queues", "test_lone", "test_links", "test_shared", "test_client")...)
