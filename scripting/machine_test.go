@@ -9,11 +9,11 @@ import (
 
 // exportedMethods are those of Machine. Add one only on purpose.
 const exportedMethods = `
-ActionOf Admit AdmitAt AllowSameVersion Apply ApplyAs ApplyWithClaims
+ActionOf Admit AdmitAt AdmitBesideEarlier AllowSameVersion Apply ApplyAs ApplyWithClaims
 AwaitsRoom Close Collections Commands Compact Describe Digest Digests Discard Draws Each
 EventBytes Executing ExpectedGrowth Functions GrowingConversion HasPublicCommands HasRoutes
 Invariant IsFreeing IsLocal IsLocalOutdated IsLongQuery IsPublic IsStore IsWorking LargeReplies
-LastExpiry LastTime Libraries Local MemoryUse Meter Name NeedsCompaction NextDue
+LastExpiry LastTime Libraries Local LocalIn MemoryUse Meter Name NeedsCompaction NextDue
 NextExpiry NextTimer NextUnscheduled Observe OnDroppedCall OnEvents OnFailedTimer OnLostKeys
 OnOutbox OnOwnCall OnTimeout OnTimer Outbox Parameters PartsOf Place Previous Profile Queries
 Query QueryAs QueryWithClaims Ready Reclaim Recorder ReportCosts Restore Resume Rewrites RoomFor

@@ -101,6 +101,11 @@ func (c *Change) checkForm() error {
 	return u.check()
 }
 
+// NamesMachine reports whether a grant has a Machine.
+func (c *Change) NamesMachine() bool {
+	return slices.ContainsFunc(c.Grants, func(g Grant) bool { return g.Machine != "" })
+}
+
 // check returns an error if a field other than the name is malformed or exceeds a limit.
 func (u *User) check() error {
 	switch q := u.Quota; {

@@ -91,6 +91,14 @@ func (g Grant) resolve(machine string, claims Claims) (Grant, bool) {
 		slices.Contains(claims[claim], value)
 }
 
+// NeedsTenants reports whether a grant has the role Provision or a claim.
+func (c *Change) NeedsTenants() bool {
+	return slices.ContainsFunc(c.Grants, func(g Grant) bool {
+		_, claim, _ := g.Claim()
+		return claim != "" || g.Role == Provision
+	})
+}
+
 // checkClaim is checkMachine for a Machine with a brace.
 func (g Grant) checkClaim() error {
 	prefix, claim, suffix := g.Claim()

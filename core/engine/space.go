@@ -22,8 +22,9 @@ type DiskUse struct {
 	// The results that its state keeps for idempotency keys and for sessions. The node sets them.
 	KeyBytes, ReplyBytes int64
 
-	SnapshotIndex core.Index // of the newest snapshot
-	IsBraked      bool       // see Engine.Brake
+	SnapshotIndex core.Index        // of the newest snapshot
+	Level         core.FeatureLevel // of the newest membership
+	IsBraked      bool              // see Engine.Brake
 
 	// Uncounted are the voters that answer this leader from a disk without a vote.
 	Uncounted []core.NodeID
@@ -60,7 +61,7 @@ func (e *Engine) DiskUses() []DiskUse {
 		s := g.raft.Status()
 		uses[i] = DiskUse{
 			g.id, g.snapshotSize, g.logBytes(), g.raft.Leader(), g.members().Members, s.Applied, s.Last,
-			g.relief.hasFailed, 0, 0, g.raft.Snapshot().Index, g.brake.isOn,
+			g.relief.hasFailed, 0, 0, g.raft.Snapshot().Index, g.members().FeatureLevel(), g.brake.isOn,
 			uncounted(&s), s.Commit,
 		}
 	}
