@@ -11,8 +11,8 @@
 // the release passes the check in one of them. It then fails the run, unless package allowed
 // accepts it. A program must run to its end on both sides.
 //
-// A program runs on the release only if a check has failed, or an exit code is not the one that
-// exits.txt has recorded.
+// A program runs on the release only if a check has failed that may not differ, or if an exit code
+// is not the one that exits.txt has recorded.
 package main
 
 import (

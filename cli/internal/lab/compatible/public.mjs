@@ -5,8 +5,8 @@
 // matches LEAVE_OUT, or if the file needs a variable TIDELOCK_* that is not set. In the others, the
 // text of an error is not compared.
 //
-// ONLY_TESTS may name tests, one on each line. The exit code is 0 if every test has ended, and
-// no error has gone uncaught.
+// ONLY_TESTS may name tests, one on each line. The exit code is 0 if every test has ended. An
+// uncaught error fails the check UNCAUGHT, which needs all tests to be repeated.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -16,11 +16,13 @@ export * from "node:test";
 
 const TIMEOUT_MS = 120_000; // of a test
 const LINGER_MS = 3000; // after the last test, since a failed one may leave sockets open
+const UNCAUGHT = "no error goes uncaught";
 
 const { setTimeout } = globalThis; // some tests replace it
 const file = process.argv[1];
 const source = readFileSync(file, "utf8");
-const only = (process.env.ONLY_TESTS ?? "").split("\n").filter(Boolean);
+const named = (process.env.ONLY_TESTS ?? "").split("\n").filter(Boolean);
+const only = named.includes(UNCAUGHT) ? [] : named;
 const members = readFileSync("released-client.d.ts", "utf8").matchAll(/private (?:readonly )?(\w+)/g);
 const hidden = new RegExp(`\\bclient\\.(${[...members].map((found) => found[1]).join("|")})\\b`);
 let [declared, ended] = [0, 0];
@@ -36,16 +38,12 @@ for (const name of ["throws", "rejects"]) {
   assert[name] = (action, expected, ...rest) => check(action, withoutWording(expected), ...rest);
 }
 
-let hasUncaught = false;
 for (const event of ["unhandledRejection", "uncaughtException"]) {
-  process.on(event, (error) => {
-    hasUncaught = true;
-    console.log(`${event}:`, error);
-  });
+  process.on(event, (error) => console.log(`\nnot ok - ${UNCAUGHT}\n  ${event}: ${error?.stack ?? error}`));
 }
 
 process.on("exit", () => {
-  if (declared > 0 && ended === declared) process.exitCode = hasUncaught ? 1 : 0;
+  if (declared > 0 && ended === declared) process.exitCode = 0;
 });
 
 function withoutWording(expected) {

@@ -39,7 +39,8 @@ func judge(p program, list allowed.List, recorded exits) verdict {
 	}
 	var only []string
 	for i, grace := range graces {
-		got, released := p.runBoth(attempt{grace: grace, isRepeated: i > 0, only: only}, recorded)
+		a := attempt{grace: grace, isRepeated: i > 0, only: only}
+		got, released := p.runBoth(a, list, recorded)
 		found := differences(got, released)
 		v.noteAllowed(found)
 		v.passed = max(v.passed, len(got.names((*check).hasPassed)))
@@ -67,10 +68,12 @@ func judge(p program, list allowed.List, recorded exits) verdict {
 }
 
 // runBoth runs the program on the new code, and on the release as far as a comparison needs it.
-func (p program) runBoth(a attempt, recorded exits) (got, released checks) {
+func (p program) runBoth(a attempt, list allowed.List, recorded exits) (got, released checks) {
 	got = p.run(newSide, a)
 	if !got[completion].hasFailed() {
-		a.only = got.names((*check).hasFailed)
+		a.only = slices.DeleteFunc(got.names((*check).hasFailed), func(name string) bool {
+			return slices.Contains(list, p.idOf(name))
+		})
 		if len(a.only) == 0 && recorded.agree(p, got) {
 			return got, nil
 		}

@@ -117,13 +117,15 @@ func TestReleaseRunsOnlyIfTheRecordDisagrees(t *testing.T) {
 		runs        bool
 	}{
 		"as recorded":     {"c1", released, false},
+		"allowed":         {"c1", released + "\nnot ok - c", false},
 		"another release": {"c2", "ok - a # exit 0", true},
 		"now fails":       {"c1", "ok - a # exit 1\nok - b # exit 5", true},
 		"now succeeds":    {"c1", "ok - a # exit 0\nok - b # exit 0", true},
 		"other output":    {"c1", "not ok - a # exit 0\nok - b # exit 5", true},
 	} {
 		p := replayed([]string{c.got}, []string{released})
-		if _, old := p.runBoth(attempt{}, parseExits(string(text), c.commit)); (old != nil) != c.runs {
+		_, old := p.runBoth(attempt{}, []string{p.idOf("c")}, parseExits(string(text), c.commit))
+		if (old != nil) != c.runs {
 			t.Errorf("%s: got the checks %v of the release", name, old)
 		}
 	}
