@@ -11,7 +11,6 @@ import (
 const maxResyncs = 64
 
 // onlyCheckpoint is the index in a core.MsgResync that requests a checkpoint, and no snapshot.
-// Leaders before 0.4 also take a snapshot there, but do not send it.
 const onlyCheckpoint core.Index = math.MaxUint64
 
 // resync is the replacement of this replica's state by a snapshot of the leader, until the new

@@ -1,15 +1,15 @@
 package engine
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/raft"
 )
 
-// Below Config.ServedLevel a group replays, elects, replicates, changes its members and answers
-// queries, but takes no commands. Its caller asks for that level with a core.Change.
+// Below Config.ServedLevel a group takes no commands. It still replays and replicates, and under a
+// leader it changes its members and answers queries. A core.Change raises it to that level.
 
 // awaitsLevel reports whether a request has to wait for Config.ServedLevel. A leader appends it
 // after the raise. A follower forwards it only once the raise is committed: until then a node of
@@ -28,23 +28,23 @@ func (g *group) awaitsLevel(kind core.RequestKind) bool {
 // core.DefaultGroup is below Config.ServedLevel:
 //
 //   - the groups of the directory, which are raised only after core.DefaultGroup;
-//   - core.DefaultGroup too, while a member runs that lacks the level and so prevents the raise.
+//   - core.DefaultGroup too, once it has met a member that lacks the level.
+//
+// Such a member counts until it answers with the level or is removed, even if it falls silent. The
+// raise cannot be undone, so it must not follow from a mere restart of the last old node. Only a
+// node that has started after that one has stopped takes it for dead.
 //
 // Only replies announce a level, and a follower gets none, so it asks the members.
 type levelWatch struct {
-	isOver    bool        // the level is committed
-	isBelow   bool        // the level is not even in the log
-	oldMember core.NodeID // has lately answered without the level; zero: none has
-	heard     int         // Engine.ticks at that answer
-	askAt     int         // Engine.ticks of the next question
+	isOver  bool          // the level is committed
+	isBelow bool          // the level is not even in the log
+	old     []core.NodeID // the members that lack the level, ascending
+	askAt   int           // Engine.ticks of the next question
 }
-
-// oldMemberTimeouts is the number of election timeouts after which a silent member has stopped.
-const oldMemberTimeouts = 2
 
 // bars reports whether a replica must leave the lead to others.
 func (w *levelWatch) bars(id core.GroupID) bool {
-	return w.oldMember != 0 || w.isBelow && id != core.DefaultGroup
+	return len(w.old) > 0 || w.isBelow && id != core.DefaultGroup
 }
 
 // step continues the watch, before the engine handles the messages.
@@ -53,16 +53,15 @@ func (w *levelWatch) step(e *Engine, messages []core.Message) {
 	if root == nil {
 		return
 	}
-	served, before := e.config.ServedLevel, *w
+	served, wasBelow, oldBefore := e.config.ServedLevel, w.isBelow, len(w.old)
 	w.isOver, w.isBelow = root.committedLevel() >= served, root.level() < served
-	if !w.isBelow || e.ticks-w.heard > oldMemberTimeouts*e.config.Raft.ElectionTicks {
-		w.oldMember = 0
-	}
 	if w.isBelow {
-		w.listen(e, root, messages)
+		w.listen(root, messages)
 		w.ask(e, root)
+	} else {
+		w.old = nil
 	}
-	if w.isBelow != before.isBelow || w.oldMember != before.oldMember {
+	if w.isBelow != wasBelow || len(w.old) != oldBefore {
 		for _, g := range e.groups {
 			e.touch(g)
 			g.bar()
@@ -70,33 +69,43 @@ func (w *levelWatch) step(e *Engine, messages []core.Message) {
 	}
 }
 
-// listen looks for messages of members that lack the level. Of several, it keeps the lowest id.
-func (w *levelWatch) listen(e *Engine, root *group, messages []core.Message) {
+// listen updates old from the messages that show the level of their senders.
+func (w *levelWatch) listen(root *group, messages []core.Message) {
 	for i := range messages {
 		m := &messages[i]
-		if m.Group != root.id || !root.isFromOldNode(m) {
-			continue
-		}
-		_, isMember := root.members().Find(m.From)
-		if isMember && m.From <= cmp.Or(w.oldMember, m.From) {
-			w.oldMember, w.heard = m.From, e.ticks
+		level, ok := root.levelOfSender(m)
+		switch at, isListed := slices.BinarySearch(w.old, m.From); {
+		case !ok:
+		case level < root.config.ServedLevel && !isListed:
+			w.old = slices.Insert(w.old, at, m.From)
+		case level >= root.config.ServedLevel && isListed:
+			w.old = slices.Delete(w.old, at, at+1)
 		}
 	}
+	w.old = slices.DeleteFunc(w.old, func(id core.NodeID) bool {
+		_, isMember := root.members().Find(id)
+		return !isMember
+	})
 }
 
-// isFromOldNode reports whether a message shows that its sender lacks Config.ServedLevel.
-func (g *group) isFromOldNode(m *core.Message) bool {
+// levelOfSender returns the highest level that the sender of a message supports, if the message is
+// of this group and shows that.
+func (g *group) levelOfSender(m *core.Message) (level core.FeatureLevel, ok bool) {
+	if m.Group != g.id {
+		return 0, false
+	}
 	switch m.Kind {
 	case core.MsgAppendReply, core.MsgVoteReply, core.MsgPreVoteReply:
-		return m.FeatureLevel() < g.config.ServedLevel
-	case core.MsgAppend: // release 0.1 does not answer in term 1; only it begins without disks
-		return m.Term == 1 && g.raft.LastIndex() > 0 && !g.members().Placed
+		return m.FeatureLevel(), true
+	case core.MsgAppend:
+		// In term 1, release 0.1 ignores the request of ask. No other leads that term without disks.
+		return 0, m.Term == 1 && g.raft.LastIndex() > 0 && !g.members().Placed
 	}
-	return false
+	return 0, false
 }
 
-// ask requests a pre-vote from every member, twice in an election timeout. The request has term 1
-// and an empty log: a member refuses that even while it hears its leader, and ignores others then.
+// ask requests a pre-vote from every member, twice in an election timeout. A member that hears
+// its leader ignores ordinary requests, but rejects one with term 1 and an empty log.
 func (w *levelWatch) ask(e *Engine, root *group) {
 	if e.ticks < w.askAt || root.raft.LastIndex() == 0 || root.raft.Role() != raft.Follower {
 		return
@@ -111,11 +120,11 @@ func (w *levelWatch) ask(e *Engine, root *group) {
 	}
 }
 
-// oldMemberText returns the text of core.UnreadyOldMember. A level has the number of its release.
+// oldMemberText returns the text of core.UnreadyOldMember. Level N belongs to release 0.N.
 func (g *group) oldMemberText() string {
-	return fmt.Sprintf("node %d runs a release before 0.%d; either upgrade all nodes to 0.%[2]d "+
-		"first, or stop all nodes, copy their data directories, and start this release on each",
-		g.levelWatch.oldMember, g.config.ServedLevel)
+	return fmt.Sprintf("node %d was seen with a release before 0.%d; either upgrade all nodes to "+
+		"0.%[2]d first, or stop all nodes, copy their data directories, and start this release on each",
+		g.levelWatch.old[0], g.config.ServedLevel)
 }
 
 // oldLevelText returns the text of core.UnreadyOldLevel.

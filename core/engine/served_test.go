@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/raft"
 )
 
 // gated returns the configuration of a node of this release.
@@ -135,7 +136,8 @@ func TestNodeBesideAnOldMemberLeavesTheLeadToIt(t *testing.T) {
 		}
 
 		leader.restart(leader.engine.config, false)
-		for range 1000 {
+		for tick := range 2000 {
+			p.cut[leader.id()] = tick < 1000 // the restart takes long
 			p.step()
 			if first.leads() || second.leads() {
 				t.Fatal("a new node leads")
@@ -212,4 +214,35 @@ func TestNamedMachineIsLedOnlyAfterTheRaise(t *testing.T) {
 		t.Fatalf("raise: %s", got)
 	}
 	p.until("leaders", func() bool { return p.leaderOf(2) != nil && p.leaderOf(3) != nil })
+}
+
+func TestOldMemberThatHasStoppedIsGivenUpAfterARestart(t *testing.T) {
+	withOldData(t, func(t *testing.T, p *pool) {
+		old := p.leader()
+		first, second := p.after(old), p.after(p.after(old))
+		first.upgrade()
+		second.upgrade()
+		p.sleep(200)
+		p.cut[old.id()] = true
+		old.restart(old.engine.config, false) // it no longer leads
+		first.upgrade()
+		p.until("leader", first.leads)
+		p.sleep(200)
+		if got := p.raise(first); got != "ok" {
+			t.Errorf("raise: %s", got)
+		}
+		p.until("ready node", func() bool { return second.status().Unready == "" })
+	})
+}
+
+func TestOldMemberDoesNotHoldUpTheRaiseOfANamedMachine(t *testing.T) {
+	s := raft.Status{ID: 1, Membership: members(1, 2, 3)}
+	s.Membership = s.Membership.Place(func(m core.Member) core.DiskID { return core.DiskID(m.ID) })
+	s.Peers = []raft.Peer{{ID: 3, Active: true, Level: core.FeatureLevel8}}
+	for epoch, isRefused := range []bool{true, false} {
+		s.Membership.Epoch = uint64(epoch)
+		if _, err := raiseLevel(s, core.ServedLevel, core.ServedLevel); (err != nil) != isRefused {
+			t.Errorf("epoch %d: got %v", epoch, err)
+		}
+	}
 }

@@ -20,7 +20,7 @@ var levels = []Mutant{
 		Test: "TestRaiseDoesNotWaitForASilentMember", Package: "core/engine",
 	}, {
 		Name: "levels: a node leads beside an old member", File: "core/engine/served.go",
-		Old:  "return w.oldMember != 0 || w.isBelow",
+		Old:  "return len(w.old) > 0 || w.isBelow",
 		New:  "return w.isBelow",
 		Test: "TestLeaderYieldsToAnOldMemberThatReturnsBeforeTheRaise", Package: "core/engine",
 	},
