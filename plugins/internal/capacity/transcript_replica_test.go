@@ -24,7 +24,7 @@ type replica struct {
 	size, events, rows, idle, past, perEntry, holds int64
 	snapshot, log, keys, replies, refused, peak     int64
 	applied, unapplied, saved, known                int64
-	hasFailed, isWorking, isBraked, isAfresh        bool
+	hasFailed, isWorking, isBraked, isAfresh, isOld bool
 
 	command   command // the one that is being judged
 	standing  any
@@ -64,7 +64,7 @@ func (r *replica) set(s *step) {
 		"snapshot": &r.snapshot, "log": &r.log, "keys": &r.keys, "replies": &r.replies,
 		"refused": &r.refused, "peak": &r.peak, "applied": &r.applied, "unapplied": &r.unapplied,
 		"saved": &r.saved, "known": &r.known, "failed": &r.hasFailed, "working": &r.isWorking,
-		"braked": &r.isBraked, "afresh": &r.isAfresh,
+		"braked": &r.isBraked, "afresh": &r.isAfresh, "old": &r.isOld,
 	})
 	if r.leader != leader || r.term != term {
 		r.standing = nil
@@ -120,11 +120,15 @@ func (r *replica) commit() int64 {
 }
 
 func (r *replica) use() engine.DiskUse {
+	level := core.ServedLevel
+	if r.isOld {
+		level--
+	}
 	return engine.DiskUse{
 		Group: r.group, SnapshotBytes: r.snapshot, LogBytes: r.log, Leader: core.NodeID(r.leader),
 		Members: r.members(), Applied: core.Index(r.applied), Last: core.Index(r.last()),
 		HasFailed: r.hasFailed, KeyBytes: r.keys, ReplyBytes: r.replies,
-		SnapshotIndex: core.Index(r.saved), IsBraked: r.isBraked,
+		SnapshotIndex: core.Index(r.saved), Level: level, IsBraked: r.isBraked,
 		Commit: core.Index(min(max(r.known, r.applied), r.last())),
 	}
 }

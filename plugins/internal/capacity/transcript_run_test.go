@@ -32,6 +32,7 @@ var rewrite = flag.Bool("rewrite", false, "write the output of transcripts into 
 //	machine NAME        A replica on each node that runs, or on=NODES. "default" is that machine.
 //	  voters= leader=     1,2,3 and 1 at first; also learners=, joining=, outgoing=
 //	  term=               the term of the leader
+//	  old=yes             its group is below core.ServedLevel
 //	  afresh=yes          each command is judged as the first of a term, so that its bound shows
 //	  kind=               lua, go or closed; with= and without= name fields of session.Contract
 //	  size= events=       its state, and its events

@@ -34,7 +34,7 @@ func newLeader(b *testing.B, machines core.GroupID) (*Keeper, *session.Contract)
 	}
 	for g := range machines {
 		n.uses = append(n.uses, engine.DiskUse{
-			Group: g + 1, Leader: 1, Members: members,
+			Group: g + 1, Leader: 1, Members: members, Level: core.ServedLevel,
 		})
 	}
 	c := n.config
