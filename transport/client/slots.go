@@ -39,7 +39,8 @@ func (c *conn) slotOf(credentials []byte) []byte {
 
 // adopt records whether the server is too old: it has slots if and only if it is of 0.9 or later.
 func (c *conn) adopt(o wire.Origin) {
-	if c.isTooOld = !o.Slots; o.Slots {
+	c.isTooOld = !o.Slots
+	if o.Slots {
 		c.slots = map[*byte][]byte{}
 	}
 }

@@ -57,3 +57,25 @@ func TestNodeBefore09IsAskedOnlyForItsStatus(t *testing.T) {
 		wantTooOld(t, <-done)
 	}
 }
+
+func TestNodeBefore09IsPassedOver(t *testing.T) {
+	serve := func(o wire.Origin) string {
+		return scripted(t, o.Append(welcome.Append(nil)), func(link net.Conn) {
+			frames := wire.NewReader(link, 1000)
+			for payload, err := frames.Next(); err == nil; payload, err = frames.Next() {
+				var r wire.Request
+				if err := r.Decode(payload); err != nil || !o.Slots {
+					t.Errorf("got the request %+v, %v", r, err)
+				}
+				_, _ = link.Write((&wire.Reply{ID: r.ID}).AppendFrame(nil))
+			}
+		})
+	}
+	old, present := wire.Origin{LongTokens: true}, wire.Origin{LongTokens: true, Slots: true}
+	for range 20 { // a client begins at a random endpoint
+		c := open(t, client.Config{Endpoints: []string{serve(old), serve(old), serve(present)}})
+		if _, err := c.Do(t.Context(), get("x")); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
