@@ -131,7 +131,7 @@ func (t *Router) relay(requests []core.Request) {
 	}
 	for i := range requests {
 		if one := requests[i : i+1 : i+1]; isEntry(one[0].Kind) {
-			answer.All(one, fmt.Errorf("%w: the cluster is below feature level %d",
+			answer.All(one, fmt.Errorf("%w: the node awaits feature level %d",
 				&core.NotLeaderError{}, core.ServedLevel))
 		} else {
 			t.config.Relay.Submit(one)
