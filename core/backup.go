@@ -6,12 +6,12 @@ package core
 type BackupRequest struct {
 	Stream uint64 `json:"stream"` // random ID chosen by the client
 	Piece  uint64 `json:"piece"`
-	// Format is the newest version of the file (persist/backup) that the client can read; zero
-	// means 1. Nodes of earlier versions refuse the field.
+	// Format is the newest version of the file (persist/backup) that the client can read. Only nodes
+	// of 0.9 read it, and take zero for 1.
 	Format int `json:"format,omitzero"`
 
 	// Passes, unless it is zero, makes the stream an export: it has the rows of Collection that many
-	// times, at most twice, in a format of their own. Nodes before 0.6 refuse both fields.
+	// times, at most twice, in a format of their own.
 	Passes     int    `json:"passes,omitzero"`
 	Collection string `json:"collection,omitzero"`
 }

@@ -19,7 +19,7 @@ const (
 	ChangeRemove  ChangeOp = "remove"  // a member leaves permanently: its id is never reused
 	ChangeAddress ChangeOp = "address" // a member gets another address
 	// ChangeReplace demotes a voter that does not answer, and makes the learner By a voter in the
-	// same joint change. The learner must have caught up. Leaders up to version 0.6 refuse it.
+	// same joint change. The learner must have caught up.
 	ChangeReplace ChangeOp = "replace"
 )
 
@@ -31,7 +31,7 @@ type ChangeStep struct {
 	Learner bool     `json:"learner,omitempty"` // with ChangeAdd: the node stays a learner
 	By      NodeID   `json:"by,omitempty"`      // for ChangeReplace
 	// Now, with ChangePromote, makes the learner a voter at once, and is refused unless it has caught
-	// up. Leaders up to version 0.6 refuse it.
+	// up.
 	Now bool `json:"now,omitempty"`
 	// Transient needs LevelTransient. With ChangeAdd, it sets Member.Transient until the node answers.
 	// With ChangeRemove, the step is refused unless the node is a silent learner that is Transient.

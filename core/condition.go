@@ -13,7 +13,7 @@ type DiskStatus struct {
 	// ReserveBytes is the free space that large machines must leave; 0: the node keeps none.
 	ReserveBytes uint64 `json:"reserve_bytes,omitempty"`
 	// NeededBytes is the free space without which the largest machine has no room to grow on this
-	// disk. Versions before 0.6 report none.
+	// disk.
 	NeededBytes uint64 `json:"needed_bytes,omitempty"`
 
 	FreeInodes uint64 `json:"free_inodes,omitempty"`
@@ -21,7 +21,7 @@ type DiskStatus struct {
 	// OutOfInodes says that too few inodes are free for the node's files. FreeBytes is 0 then.
 	OutOfInodes bool `json:"out_of_inodes,omitempty"`
 
-	Usage *DiskUsage `json:"usage,omitempty"` // nil: unknown, as before version 0.5
+	Usage *DiskUsage `json:"usage,omitempty"` // nil: unknown
 }
 
 // CodeDiskFull is the code of the Failure with which a leader refuses a command that a disk has no
@@ -75,7 +75,7 @@ type PeerStatus struct {
 	// OlderCopy is the node's evidence that Disk was set back, until the peer is accepted again.
 	OlderCopy OlderCopy `json:"older_copy,omitzero"`
 
-	// Cause and Unresolved are those of the Trouble behind Error. Nodes up to 0.3 report neither.
+	// Cause and Unresolved are those of the Trouble behind Error.
 	Cause      string `json:"cause,omitempty"`
 	Unresolved string `json:"unresolved,omitempty"`
 }
@@ -94,13 +94,13 @@ type CertificateStatus struct {
 	Ends  string `json:"ends,omitempty"`  // RFC 3339; earliest expiry of the file's certificates
 	Error string `json:"error,omitempty"` // why other nodes reject it, if known
 
-	// Begins is the start of the certificate that Ends, in RFC 3339. Nodes up to 0.5 report none.
+	// Begins is the start of the certificate that Ends, in RFC 3339.
 	Begins string `json:"begins,omitempty"`
 
 	Clients bool `json:"clients,omitempty"` // it is used with clients, not with peers
 
 	// UnsignedBy is the file of the authorities, if the Error is that none of them has signed the
-	// certificate. Nodes up to 0.3 do not report it.
+	// certificate.
 	UnsignedBy string `json:"unsigned_by,omitempty"`
 }
 
@@ -170,11 +170,11 @@ type IssuerStatus struct {
 	Claims   []string `json:"claims,omitempty"` // sorted
 
 	AcceptClientID bool        `json:"accept_client_id,omitempty"`
-	Keys           *IssuerKeys `json:"keys,omitempty"` // nil: a version up to 0.3
+	Keys           *IssuerKeys `json:"keys,omitempty"`
 
-	// The rights of its end users while access control is on; versions before 0.5 report none. Writes
-	// has the machines on which they may call commands, and Watches those on which a role without a
-	// pattern lets them watch every topic. A name that ends with * is a prefix.
+	// The rights of its end users while access control is on. Writes has the machines on which they
+	// may call commands, and Watches those on which a role without a pattern lets them watch every
+	// topic. A name that ends with * is a prefix.
 	Writes   []string `json:"writes,omitempty"`
 	Watches  []string `json:"watches,omitempty"`
 	HasQuota bool     `json:"has_quota,omitempty"` // their connections are limited

@@ -47,7 +47,7 @@ type FilesStatus struct {
 	Last   int64 `json:"last_ns,omitempty"` // the Unix time of that end; zero: none yet
 	TookMS int64 `json:"took_ms"`           // the duration of the last check, with its pauses
 	Bytes  int64 `json:"bytes"`             // that it has read of the log and the snapshots
-	// PeriodMS is the time between two checks; zero: a release before 0.6, which checks all the time.
+	// PeriodMS is the time between two checks.
 	PeriodMS int64 `json:"period_ms,omitempty"`
 
 	Found    uint64 `json:"found"`    // cases of damage

@@ -117,13 +117,13 @@ type NodeStatus struct {
 	Peers   []PeerStatus  `json:"peers,omitempty"`  // the other nodes, ascending
 	Script  *ScriptStatus `json:"script,omitempty"` // only if the running and local scripts differ
 
-	// Memory is nil for a gateway, and for a version before 0.5.
+	// Memory is nil for a gateway.
 	Memory *MemoryStatus `json:"memory,omitempty"`
 
-	// Files describes the checks of the node's files. Nil: a version before 0.5, which makes none.
+	// Files describes the checks of the node's files.
 	Files *FilesStatus `json:"files,omitempty"`
 
-	// UptimeMS is how long the node has been open to its peers. Zero: a version before 0.3.
+	// UptimeMS is how long the node has been open to its peers.
 	UptimeMS int64 `json:"uptime_ms,omitempty"`
 
 	// Commands are those of a default machine that is a CommandLister, as this node has applied them.
@@ -172,8 +172,8 @@ type NodeStatus struct {
 	// Discovery is nil unless the node runs with discovery. Node is zero while it waits for an id.
 	Discovery *DiscoveryStatus `json:"discovery,omitempty"`
 
-	PeerPorts []PeerPort `json:"peer_ports,omitempty"` // earlier versions report none
-	Insecure  bool       `json:"insecure,omitempty"`   // warnings about unprotected ports are silenced
+	PeerPorts []PeerPort `json:"peer_ports,omitempty"`
+	Insecure  bool       `json:"insecure,omitempty"` // warnings about unprotected ports are silenced
 
 	Clients *ClientsStatus `json:"clients,omitempty"` // set only in a status sent to a client
 
@@ -198,8 +198,7 @@ type NodeStatus struct {
 	// Flags are the flags, without dashes, that a joining node must share. The certificate paths
 	// are this node's own. Nil: an earlier version, which does not report them.
 	Flags map[string]string `json:"flags,omitzero"`
-	// Issuers are the issuers of end users' tokens, sorted by name. Nil: a version before 0.3, which
-	// has neither issuers nor a zone.
+	// Issuers are the issuers of end users' tokens, sorted by name.
 	Issuers []IssuerStatus `json:"issuers,omitzero"`
 	// Libraries are those of the node's program that are not built in, by name and version.
 	Libraries []LibraryStatus `json:"libraries,omitempty"`
@@ -209,7 +208,7 @@ type NodeStatus struct {
 
 	// RouteHosts has the machine for each host name at that address, unless it is DefaultMachine.
 	RouteHosts map[string]string `json:"route_hosts,omitempty"`
-	// RoutePort describes that port. Nil: it is closed, or the node is of a version before 0.5.
+	// RoutePort describes that port. Nil: it is closed.
 	RoutePort *RoutePortStatus `json:"route_port,omitempty"`
 	// HasRoutes reports that the running script has routes.
 	HasRoutes bool `json:"has_routes,omitempty"`
@@ -250,14 +249,13 @@ type GroupStatus struct {
 	Members       []MemberStatus `json:"members"`
 	Placed        bool           `json:"placed,omitempty"` // voting by disk is on
 
-	// FeatureLevel is the level of the newest membership. Earlier versions report none; Placed
-	// distinguishes their two levels.
+	// FeatureLevel is the level of the newest membership.
 	FeatureLevel FeatureLevel `json:"feature_level,omitempty"`
 	// Upgrading says that FeatureLevel is not known to be committed.
 	Upgrading bool `json:"upgrading,omitempty"`
 
 	// Size is the size of the state of a Lua machine in bytes, as it counts toward MaxSize. Zero
-	// MaxSize is no limit. Earlier versions report neither.
+	// MaxSize is no limit.
 	Size    int64 `json:"size,omitempty"`
 	MaxSize int64 `json:"max_size,omitempty"`
 	// EventBytes is the size of the events that the machine keeps beside Size.
@@ -265,7 +263,7 @@ type GroupStatus struct {
 	// KeptBytes is the size of the results that the machine keeps for idempotency keys and sessions.
 	// It is reported only with FullNode.
 	KeptBytes int64 `json:"kept_bytes,omitempty"`
-	// Keys is set if the idempotency keys are nearly used up. Versions before 0.6 report none.
+	// Keys is set if the idempotency keys are nearly used up.
 	Keys *KeysStatus `json:"keys,omitempty"`
 
 	// Installed is the entry that has installed the running script; zero: unknown, or no script.
@@ -283,7 +281,7 @@ type GroupStatus struct {
 	// Unready says why reads or writes at this replica would fail now, beyond what Leader and
 	// Quarantined show. Empty: no reason is known.
 	Unready string `json:"unready,omitempty"`
-	// UnreadyCause is the code of Unready, such as UnreadyBehind. Versions before 0.5 report none.
+	// UnreadyCause is the code of Unready, such as UnreadyBehind.
 	UnreadyCause string `json:"unready_cause,omitempty"`
 	// KnownIndex is the newest entry that an Unready replica has or knows to be committed; else 0.
 	KnownIndex Index `json:"known_index,omitempty"`
@@ -300,7 +298,7 @@ type GroupStatus struct {
 	// SnapshotFailure describes the latest consecutive failures to take a snapshot; nil: none.
 	SnapshotFailure *SnapshotFailure `json:"snapshot_failure,omitempty"`
 
-	// Retained says how far back the replica can replay. Versions before 0.6 report none.
+	// Retained says how far back the replica can replay.
 	Retained *RetainedLog `json:"retained,omitempty"`
 
 	// DiskBytes is the size of the replica's snapshot and of the entries after it.
@@ -310,7 +308,6 @@ type GroupStatus struct {
 	// LacksMemory says that it is the memory of FullNode that has no room, not its disk.
 	LacksMemory bool `json:"lacks_memory,omitempty"`
 	// Stalled is StalledDisk or StalledMemory while this replica lacks room for what its leader sends.
-	// Versions before 0.6 report neither.
 	Stalled string `json:"stalled,omitempty"`
 }
 

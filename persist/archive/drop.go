@@ -60,7 +60,7 @@ func (s *Scheduler) Finish(ctx context.Context, m Machine, isAwaited func() bool
 		}
 		if err != nil && limited.Err() == nil { // the drop has returned without this replica
 			err = nil
-			if g.Role == "leader" { // replicas before 0.8 do not wait
+			if g.Role == "leader" { // the others may not have waited
 				err = s.complete(limited, a, g.AppliedIndex, false)
 			}
 		}

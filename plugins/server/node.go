@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -184,7 +183,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("create backup: %w", err)
 	}
-	piece := core.BackupRequest{Stream: rand.Uint64(), Format: requests.BackupFormat}
+	piece := core.BackupRequest{Stream: rand.Uint64()}
 	for ; ; piece.Piece++ {
 		data, err := json.Marshal(piece)
 		if err != nil {

@@ -19,7 +19,7 @@ import (
 )
 
 // IsNote reports whether a note of reserved.Losses says that migrate is not known to be repeatable
-// on data that is migrated already. Nodes of release 0.8 have the note for every migrate.
+// on data that is migrated already.
 func IsNote(note any) bool {
 	text, _ := note.(string)
 	return reserved.RepeatsMigration(text)
