@@ -34,7 +34,7 @@ func clusterForTest(level core.FeatureLevel, err error, lags string) *connecttes
 
 func TestUpgrade(t *testing.T) {
 	table := "NODE  ROLE     DISK\n1     voter    00000000000000ab\n2     learner  -\n"
-	old := &core.Failure{Code: "invalid", Message: `json: unknown field "level"`}
+	silent := &core.Failure{Code: "invalid", Message: "node 2 does not answer"}
 	for _, c := range []struct {
 		words     string
 		level     core.FeatureLevel
@@ -54,8 +54,8 @@ func TestUpgrade(t *testing.T) {
 		{"--output json", 9, nil, exit.OK, `{"done":true,"members":[{"id":1,"addr":"",` +
 			`"role":"voter","disk":"00000000000000ab"},{"id":2,"addr":"","role":"learner"}],` +
 			`"feature_level":9}` + "\n", lagging},
-		{"", 2, old, exit.Failed, `{"error":"invalid","message":"node 1, the leader, runs an ` +
-			`earlier version"}` + "\n", `change {"steps":null,"level":9}`},
+		{"", 2, silent, exit.Failed, `{"error":"invalid","message":"node 2 does not answer"}` + "\n",
+			`change {"steps":null,"level":9}`},
 	} {
 		cluster := clusterForTest(c.level, c.err, "[]")
 		line := append([]string{"upgrade", "--endpoints", "h:1"}, strings.Fields(c.words)...)

@@ -31,12 +31,6 @@ var health = []Mutant{
 		New:  "cmp.Or(s.Error, r.doubted)",
 		Test: "TestStalledBackupIsReported", Package: "persist/archive",
 	}, {
-		Name: "a restored cluster begins at the lowest feature level",
-		File: "core/raft/places.go",
-		Old:  "r.config.Disk != 0 && r.isRestored():",
-		New:  "r.config.Disk != 0 && r.isRestored() && false:",
-		Test: "TestRestoredClusterHasTheLevelOfTheOriginal", Package: "cli/internal/datadir",
-	}, {
 		Name: "a follower is ready although its leader does not answer",
 		File: "core/engine/readiness.go",
 		Old:  "(leader == g.unreachable || isSilent)",

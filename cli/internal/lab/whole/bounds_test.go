@@ -120,12 +120,10 @@ func TestOneBoundServesManyCallsOfATerm(t *testing.T) {
 		}
 		calls(1, true)
 
-		for format, want := range map[int]string{6: "TLOCKSE1", 7: "TLOCKSE5"} {
-			asked := access.Encode(core.BackupRequest{Stream: uint64(format), Format: format})
-			file := must(h.Host(1).Do(h.limit(), core.Request{Kind: core.RequestBackup, Data: asked}))
-			if !bytes.Contains(file.Result.Value, []byte(want)) {
-				t.Errorf("a backup of version %d has no %s", format, want)
-			}
+		asked := access.Encode(core.BackupRequest{Stream: 1})
+		file := must(h.Host(1).Do(h.limit(), core.Request{Kind: core.RequestBackup, Data: asked}))
+		if !bytes.Contains(file.Result.Value, []byte("TLOCKSE5")) {
+			t.Error("the backup has no standing bound")
 		}
 
 		next := access.Encode(core.Transfer{To: h.Host(1).Group().Leader%3 + 1})

@@ -252,6 +252,7 @@ func TestConversionContinuesAfterAnotherProgramHadTheDisks(t *testing.T) {
 		p.push(`return string.rep("x", 25000)`)
 		for _, id := range p.Running() {
 			p.Host(id).Disk.Seize()
+			p.Host(id).SlowApply(2 * time.Second) // or it ends before the nodes measure their disks
 		}
 		p.Pass(20 * time.Second)
 		if size := p.replica(1).Size; size >= paddedRows*25000 {
@@ -259,6 +260,7 @@ func TestConversionContinuesAfterAnotherProgramHadTheDisks(t *testing.T) {
 		}
 		for _, id := range p.Running() {
 			p.Host(id).Disk.Release()
+			p.Host(id).SlowApply(0)
 		}
 		p.wantConverted()
 	})
