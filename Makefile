@@ -124,6 +124,9 @@ ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for scre
 ui-lint: ## check the types of the page at /ui, and lint it; needs tsc and eslint
 	cli/internal/lab/uitest/lint.sh
 
+sdk-lint: ## lint the code in Python and TypeScript, and check its types; .ci/run names what it needs
+	transport/sdk/test.sh
+
 test-sdk: ## lint, pack, install and test the Python and JavaScript packages; .ci/run names what it needs
 	transport/sdk/test.sh $(lastword $(RELEASED))
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# test.sh COMMIT: lints both packages, packs them, installs them without a network, and runs their
+# test.sh [COMMIT]: lints both packages, packs them, installs them without a network, and runs their
 # tests on nodes of this version, and through a rolling upgrade from a released one. TIDELOCK_OLD
-# may name a directory with the programs of that version; RUN selects tests.
+# may name a directory with the programs of that version; RUN selects tests. Without COMMIT, it ends
+# before the tests.
 set -euo pipefail
 cd "$(dirname "$0")"
 work=$(mktemp -d)
@@ -80,6 +81,8 @@ programs ../.. "$work/bin"
 	cd ..
 	NODE_PATH=/usr/share/nodejs eslint --format unix lint/shop
 )
+
+[ $# != 0 ] || exit 0
 
 echo "tidelock.testing and tidelock/testing"
 cp -r testdata/testing "$work"
