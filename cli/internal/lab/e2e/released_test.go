@@ -75,6 +75,10 @@ func TestReleasedDataIsRead(t *testing.T) {
 func TestReleasedDataGetsKeysAndUsers(t *testing.T) {
 	c := released(t, filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal"), "wal")
 	for i, n := range c.Nodes() {
+		Eventually(t, "the raise of the level", func() bool {
+			status, _, _ := n.ask(t.Context(), "GET", "/readyz", "", nil)
+			return status == http.StatusOK
+		})
 		status, text, err := n.ask(t.Context(), "POST", "/v1/commands/put", `["k","first"]`,
 			http.Header{"Idempotency-Key": {"1"}, "Raft-Timeout": {"20s"}})
 		if err != nil || status != http.StatusOK {
