@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -38,8 +39,25 @@ func (u upgrader) ask() {
 		}
 		h.Submit(core.Request{Group: core.DefaultGroup, Kind: core.RequestChange, Data: data,
 			Local: true, Caller: u})
+	} else {
+		u.restartWaiting()
 	}
 	w.After(Second/2, u.ask)
+}
+
+// restartWaiting restarts a node that waits for an old member although none runs any more, as its
+// status tells an operator to do.
+func (u upgrader) restartWaiting() {
+	if slices.ContainsFunc(u.w.Hosts, func(h *Host) bool { return !h.namesDisk }) {
+		return
+	}
+	for _, h := range u.w.Hosts {
+		if h.Up() && h.Status().UnreadyCause == core.UnreadyOldMember {
+			h.end(StopKill)
+			h.tryStart()
+			return
+		}
+	}
 }
 
 // Replied implements core.Caller. The log shows the result.
