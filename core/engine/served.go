@@ -98,8 +98,9 @@ func (g *group) levelOfSender(m *core.Message) (level core.FeatureLevel, ok bool
 	case core.MsgAppendReply, core.MsgVoteReply, core.MsgPreVoteReply:
 		return m.FeatureLevel(), true
 	case core.MsgAppend:
-		// In term 1, release 0.1 ignores the request of ask. No other leads that term without disks.
-		return 0, m.Term == 1 && g.raft.LastIndex() > 0 && !g.members().Placed
+		// In term 1, release 0.1 ignores the request of ask. A leader of any later release begins
+		// a history with the first entries that it commits.
+		return 0, m.Term == 1 && m.Commit > 0 && m.History() == 0
 	}
 	return 0, false
 }
