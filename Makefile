@@ -8,9 +8,8 @@ LDFLAGS := -s -w -X $(PACKAGE)/cli/internal/build.version=$(VERSION) \
 LINKS := raft-node raft-client
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
-APIDIFF := golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
-RELEASED := 68d9779 2e7144e b96e3fc 49ae6d1 9f3c3eb 77866e8 62a67c0 632c112
+RELEASED := 68d9779 2e7144e b96e3fc 49ae6d1 9f3c3eb 77866e8 62a67c0 632c112 6289869
 RELEASED_DATA := cli/internal/lab/e2e/testdata/released
 TARGETS := $(foreach os,linux darwin windows,$(os)/amd64 $(os)/arm64)
 IMAGE := tidelock
@@ -72,22 +71,22 @@ help: ## list the targets
 
 ##@ Test a change
 
-# The packages with quick tests. Those of the lab test the tools for whole clusters, and take minutes.
+# The packages with quick tests. Those of LAB run whole nodes or machines, and take minutes.
 QUICK = go list ./... | grep -vxF "$$(awk '/^[a-z]/ && $$2 == "all" { print "$(PACKAGE)/" $$1 }' .ci/slow)"
-LAB := $(PACKAGE)/cli/internal/lab
+LAB := ^$(PACKAGE)/((cli/internal/lab|plugins/sim)(/.*)?|plugins/server(/servertest)?|scripting/internal/behaviour)$$
 
 test: ## run the quick tests; Go skips the packages that have not changed
-	.ci/test quick $$($(QUICK) | grep -v '^$(LAB)/') $(LAB)/e2e
+	.ci/test quick $$($(QUICK) | grep -vE '$(LAB)')
 
-test-lab: ## run the quick tests of the lab, such as whole nodes in virtual time
-	.ci/test quick $$($(QUICK) | grep '^$(LAB)/' | grep -vx '$(LAB)/e2e')
+test-lab: ## run the quick tests of whole nodes and machines: the lab, the simulators, the server, scripts
+	.ci/test quick $$($(QUICK) | grep -E '$(LAB)')
 
 lint: ## gofmt, go vet, staticcheck
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt: $$unformatted"; exit 1; }
 	go vet -tags $(TAGS) ./...
 	go run $(STATICCHECK) -tags setup ./...
 
-test-slow: ## run the slow tests that .ci/slow lists: WITHOUT=directory of a package
+test-slow: ## run the slow tests that .ci/slow lists: WITHOUT=directory of a package SHARE=1/3
 	.ci/test slow $$(awk '/^[a-z]/ && $$1 != "$(WITHOUT)" { print "./" $$1 }' .ci/slow | sort -u)
 
 test-all: ## run the tests of test, test-lab and test-slow
@@ -125,9 +124,11 @@ ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for scre
 ui-lint: ## check the types of the page at /ui, and lint it; needs tsc and eslint
 	cli/internal/lab/uitest/lint.sh
 
-# 9f3c3eb is 0.5, the last version without sessions and batches in HTTP.
+sdk-lint: ## lint the code in Python and TypeScript, and check its types; .ci/run names what it needs
+	transport/sdk/test.sh
+
 test-sdk: ## lint, pack, install and test the Python and JavaScript packages; .ci/run names what it needs
-	transport/sdk/test.sh 9f3c3eb
+	transport/sdk/test.sh $(lastword $(RELEASED))
 
 test-redis: ## compare replies with redis-server, run Redis clients and job queues; .ci/run names the packages
 	$(GOTEST) -timeout 15m -v -tags redis ./cli/internal/lab/rediscompare
@@ -196,34 +197,29 @@ monitoring: ## test the alert rules and the dashboard with Debian's prometheus a
 release: ## build archives, .deb, .rpm, wheel, npm tarball and checksums: TARGETS='linux/amd64 …' DIST=dist
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' NFPM=$(NFPM) cli/packaging/release.sh '$(DIST)' $(TARGETS)
 
-api: ## compare the exported API with that of each released version: RELEASED=commits
-	.ci/api $(APIDIFF) $(RELEASED)
+api: ## compare the Go API that the last release has promised with this code: VERBOSE=1
+	.ci/api $(lastword $(RELEASED))
 
-# The program of 0.1 is in the tests of e2e, and .ci/released-clients is for 0.5 and 0.6.
-released: build ## open the data, repeat the requests and run the program of each released version: RELEASED=commits
-	$(if $(filter 68d9779,$(RELEASED)),$(RELEASED_DATA)/check.sh .)
-	for commit in $(filter-out 68d9779,$(RELEASED)); do \
-		$(RELEASED_DATA)/$$commit/check.sh . && $(RELEASED_DATA)/$$commit/check-program.sh . || exit; done
-	$(if $(filter 9f3c3eb 77866e8,$(RELEASED)),.ci/released-clients)
+released: build ## open the data of each released version, and repeat its requests: RELEASED=commits
+	$(RELEASED_DATA)/check-all.sh . $(RELEASED)
+	$(GOTEST) -tags released ./cli/internal/lab/e2e/readers
 
-compatible: ## run the guides, scripts and package tests of the last release on this code: RELEASE=commit RUN=regexp
+compatible: ## run the guides, scripts and package tests of the last release on this code: RELEASE=commit RUN=regexp RECORD=1
 	.ci/compatible $(RELEASE)
 
-upgrade: ## upgrade a cluster from each released version under 16 clients, and one node back: PARTS=
-	for commit in $(RELEASED); do \
-		.ci/upgrade $$commit $(or $(PARTS),wal:tcp pebble:grpc bbolt:http) || exit; done
+upgrade: ## upgrade a cluster from the last release under 16 clients, and take it back: PARTS=
+	.ci/upgrade $(lastword $(RELEASED)) $(or $(PARTS),wal:tcp pebble:grpc bbolt:http)
 	.ci/upgrade-discovery $(lastword $(RELEASED))
 
 test-install: ## type the README in a clone of the last commit; install its clients, and it as a module
 	cli/packaging/clone_test.sh
 	cli/packaging/module_test.sh
 
-# b96e3fc is 0.3, whose package has three separate programs.
-test-package: ## install and run the .deb in a new Debian root with systemd, also over 0.3; needs root
-	cli/packaging/test.sh b96e3fc
+test-package: ## install and run the .deb in a new Debian root with systemd, also over the last release; needs root
+	cli/packaging/test.sh $(lastword $(RELEASED))
 
 test-docker: ## run docker-compose.yml through failures, a partition and a rolling upgrade
-	examples/docker/test.sh $(firstword $(RELEASED))
+	examples/docker/test.sh $(lastword $(RELEASED))
 
 soak: build ## run examples/shop in three containers, under load and an operator's events: FOR=75m DIR=/var/tmp
 	go run ./cli/internal/lab/soak -for $(or $(FOR),75m) -dir $(or $(DIR),/var/tmp)

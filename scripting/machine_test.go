@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// exportedMethods are those of Machine. A release freezes each of them, so add one only on purpose.
+// exportedMethods are those of Machine. Add one only on purpose.
 const exportedMethods = `
 ActionOf Admit AdmitAt AdmitBesideEarlier AllowSameVersion Apply ApplyAs ApplyWithClaims
 AwaitsRoom Close Collections Commands Compact Describe Digest Digests Discard Draws Each

@@ -101,7 +101,7 @@ func (c *Change) checkForm() error {
 	return u.check()
 }
 
-// NamesMachine reports whether a grant has a Machine, so that the change needs core.LevelDirectory.
+// NamesMachine reports whether a grant has a Machine.
 func (c *Change) NamesMachine() bool {
 	return slices.ContainsFunc(c.Grants, func(g Grant) bool { return g.Machine != "" })
 }

@@ -12,7 +12,7 @@ import (
 // Two kinds of grant serve a cluster with a machine for each tenant. The role Provision lets an
 // application create and drop such machines. A grant whose Machine has a claim in braces, such as
 // tenant-{tenant}, lets each end user reach the machine that the token names. Both need
-// core.LevelTenants.
+// feature level 7.
 
 // template is the kind of the actions of Provisioning. Grant.On cannot name it.
 const template = "template"
@@ -91,8 +91,7 @@ func (g Grant) resolve(machine string, claims Claims) (Grant, bool) {
 		slices.Contains(claims[claim], value)
 }
 
-// NeedsTenants reports whether a grant has the role Provision or a claim, so that the change needs
-// core.LevelTenants.
+// NeedsTenants reports whether a grant has the role Provision or a claim.
 func (c *Change) NeedsTenants() bool {
 	return slices.ContainsFunc(c.Grants, func(g Grant) bool {
 		_, claim, _ := g.Claim()
@@ -134,7 +133,7 @@ func (g Grant) checkTemplate() error {
 }
 
 // isProvisioning reports whether a record is of a machine that was created like a template, or of
-// its drop. No record from below core.LevelTenants is.
+// its drop. No record from below feature level 7 is.
 func (r Record) isProvisioning() bool {
 	return strings.HasPrefix(r.Action, "machine ") && strings.Contains(r.Action, "--like ")
 }

@@ -13,8 +13,7 @@ type Verb string
 // wait for replicas: after the others, a client asks for List until the outcome appears.
 const (
 	// List returns the Directory, without the scripts. It reflects all changes that were acknowledged
-	// before, unless Stale is set. With Name it returns Directory.Only; versions before 0.7 ignore
-	// that.
+	// before, unless Stale is set. With Name it returns Directory.Only.
 	List Verb = "list"
 	// Survey returns a Census. It needs no leader. With Stale, it covers only the node that is asked.
 	// With CallsOf, it has only the replicas of these groups, with Replica.Calls, and no Directory.
@@ -35,10 +34,10 @@ const (
 	Drop Verb = "drop"
 	// Provision (Name, Like, Key; Replicas, MaxSize) creates a machine with the running script of
 	// another, unless it exists. It returns an Outcome once the machine is ready, may be repeated, and
-	// needs core.LevelTenants.
+	// needs feature level 7.
 	Provision Verb = "provision"
 	// Deprovision (Name; Group) drops a machine if it exists. It returns an Outcome once no node can
-	// serve the machine. It may be repeated if it has a Group, and needs core.LevelTenants.
+	// serve the machine. It may be repeated if it has a Group, and needs feature level 7.
 	Deprovision Verb = "deprovision"
 	// Upload (Stream, Offset, Data) stores a piece of a backup on the node that is asked.
 	Upload Verb = "upload"
@@ -75,29 +74,28 @@ type Request struct {
 	Stale    bool        `json:"stale,omitempty"` // answer from this node's copy
 
 	// Nodes are those that Set moves the machine to, in any order. They need
-	// core.LevelParallelMoves.
+	// feature level 7.
 	Nodes []core.NodeID `json:"nodes,omitzero"`
 
-	// Wanted and WantedLater are those of Group, for Restore. They need core.LevelWanted.
+	// Wanted and WantedLater are those of Group, for Restore. They need feature level 5.
 	Wanted      int  `json:"wanted_replicas,omitempty"`
 	WantedLater bool `json:"wanted_later,omitempty"`
 
-	// Ancestors are those of the saved Group, for Restore. They need core.LevelTenants.
+	// Ancestors are those of the saved Group, for Restore. They need feature level 7.
 	Ancestors []core.HistoryID `json:"ancestors,omitempty"`
 
 	// ResetTime makes Restore set the time of the log back to the time of the backup, if it is ahead.
-	// Nodes before 0.8 refuse it, and Unrestored, as unknown fields.
 	ResetTime  bool `json:"reset_time,omitempty"`
 	Unrestored bool `json:"unrestored,omitempty"` // see Drop
 
-	CallsOf []core.GroupID `json:"calls_of,omitempty"` // see Survey; nodes before 0.8 refuse it
+	CallsOf []core.GroupID `json:"calls_of,omitempty"` // see Survey
 
 	MaxSize *int64 `json:"max_size,omitempty"` // bytes, see CheckMaxSize; nil: unchanged
 
 	Script []byte `json:"script,omitempty"`
 	File   string `json:"file,omitempty"` // the name of the script in messages
 
-	Like  string       `json:"like,omitempty"`  // the template; it needs core.LevelTenants
+	Like  string       `json:"like,omitempty"`  // the template; it needs feature level 7
 	Key   string       `json:"key,omitempty"`   // the same in all attempts of one caller
 	Group core.GroupID `json:"group,omitempty"` // Group.Creation of the machine; zero: any
 
@@ -208,12 +206,11 @@ type Replica struct {
 
 	HasPublicCommands bool `json:"has_public_commands,omitempty"`
 
-	// ScriptAgeMS is how long the replica has run its script since the node started. Versions before
-	// 0.7 report none.
+	// ScriptAgeMS is how long the replica has run its script since the node started.
 	ScriptAgeMS int64 `json:"script_age_ms,omitempty"`
 
 	// PreviousVersion is that of the script that a rollback returns to. UpgradedFrom is its version
-	// of the language, if nothing else differs. Zero: none, or the node is of a version before 0.8.
+	// of the language, if nothing else differs. Zero: none.
 	PreviousVersion int    `json:"previous_version,omitempty"`
 	UpgradedFrom    uint32 `json:"upgraded_from,omitempty"`
 

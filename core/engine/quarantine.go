@@ -11,7 +11,6 @@ import (
 const maxResyncs = 64
 
 // onlyCheckpoint is the index in a core.MsgResync that requests a checkpoint, and no snapshot.
-// Leaders before 0.4 also take a snapshot there, but do not send it.
 const onlyCheckpoint core.Index = math.MaxUint64
 
 // resync is the replacement of this replica's state by a snapshot of the leader, until the new
@@ -29,10 +28,10 @@ type resync struct {
 func (g *group) halted() bool { return g.quarantine != nil && !g.quarantine.Restored }
 
 // bar tells raft whether this replica must not lead, because its state has diverged or is not
-// compared yet, or it lacks room; and whether it must not apply entries, because its state has
-// diverged or it is braked.
+// compared yet, it lacks room, or it awaits its level; and whether it must not apply entries,
+// because its state has diverged or it is braked.
 func (g *group) bar() {
-	isHeld := g.replayBars() || g.awaitsPeers
+	isHeld := g.replayBars() || g.awaitsPeers || g.levelWatch.bars(g.id)
 	reliefBars := g.relief.isBarred && !g.leads() // a leader first hands over: see tickRelief
 	lacksRoom := g.sick || reliefBars || g.brakeBars()
 	g.raft.Bar(g.quarantine != nil || isHeld || lacksRoom, g.halted() || g.brake.isOn)

@@ -70,7 +70,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
 		Transfer: p.machines.Transfer, ScriptIn: p.scriptIn, SubmitScript: p.machines.SubmitScript,
 		LeaderIfStalled: p.keeper.LeaderIfStalled, IsUnrestored: p.isUnrestored,
-		IsSuperseded: p.isSuperseded,
+		IsSuperseded: p.isSuperseded, IsServed: p.isServed.Load,
 	})
 	if p.guard, err = guard.New(p.guardConfig(p.enabler.Gate(below, p.callAtGate))); err != nil {
 		return l, err
@@ -174,7 +174,7 @@ func (p *parts) admitUser(q *engine.Proposal, r *replicas.Replica, s *access.Sta
 	if f := refuseBound(kind, data); f != nil {
 		return f
 	}
-	if f := p.guard.AdmitFor(g, s, r.Contract(), q.Level, kind, data); f != nil {
+	if f := guard.Admit(q, s, r.Contract()); f != nil {
 		return f
 	}
 	if kind == core.RequestChange && g == core.DefaultGroup {

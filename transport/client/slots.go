@@ -37,9 +37,9 @@ func (c *conn) slotOf(credentials []byte) []byte {
 	return slot
 }
 
-// adopt records which forms of credentials the server takes.
+// adopt records whether the server is too old: it has slots if and only if it is of 0.9 or later.
 func (c *conn) adopt(o wire.Origin) {
-	c.longTokens = o.LongTokens
+	c.isTooOld = !o.Slots
 	if o.Slots {
 		c.slots = map[*byte][]byte{}
 	}

@@ -116,7 +116,6 @@ var arrows = []arrow{
 	{"core/machinetest", []string{"core!"}, false},
 	{"core/node", []string{"core!", "core/engine", "core/raft", "core/session", "core/internal",
 		"core/directory", "core/access", "core/quorum"}, false},
-	{"core/sim", []string{"plugins/sim", "scripting"}, false}, // the former name of plugins/sim
 	{"core", nil, false},
 	{"plugins/defaults", nil, false},
 	{"plugins/sim", []string{"core", "transport", "persist", "scripting", "plugins/internal"}, true},
@@ -267,7 +266,8 @@ func checkTests(p *Package, report Report) {
 // the standard library, so a count of allocations would vary from run to run.
 func checkAllocations(p *Package, report Report) {
 	for _, f := range p.Files {
-		if bytes.HasPrefix(f.Source, []byte("//go:build !race\n")) {
+		if bytes.HasPrefix(f.Source, []byte("//go:build !race\n")) ||
+			bytes.HasPrefix(f.Source, []byte("//go:build !race && ")) {
 			continue
 		}
 		ast.Inspect(f.Syntax, func(n ast.Node) bool {

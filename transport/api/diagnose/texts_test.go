@@ -56,8 +56,8 @@ func TestRewordingChangesNoFinding(t *testing.T) {
 }
 
 func TestRewordingChangesNoAdviceOnAuthorities(t *testing.T) {
-	old := &core.CertificateStatus{Error: "none of the authorities in /c/ca.pem has signed it"}
-	want := findingsFor(core.PeerStatus{Error: foreign}, old)
+	own := &core.CertificateStatus{Error: "none has signed it", UnsignedBy: "/c/ca.pem"}
+	want := findingsFor(core.PeerStatus{Error: foreign}, own)
 	got := findingsFor(core.PeerStatus{Error: "who?", Cause: trouble.UnknownAuthority},
 		&core.CertificateStatus{Error: "a stranger's", UnsignedBy: "/c/ca.pem"})
 	if got != want || !strings.Contains(got, "put a certificate signed by the CA of the other nodes") {
@@ -94,7 +94,7 @@ func TestFullNodeIsToldByTheErrorOfAClient(t *testing.T) {
 			go func() { // ends when the client has read the refusal, or has closed
 				defer there.Close()
 				_, _ = io.ReadFull(there, make([]byte, wire.HelloBytes))
-				_, _ = there.Write(wire.Welcome{Version: wire.Version, Refusal: wire.RefusedFull}.Append(nil))
+				_, _ = there.Write(wire.Welcome{Refusal: wire.RefusedFull}.Append(nil))
 			}()
 			return here, nil
 		},
