@@ -31,8 +31,8 @@ func (g *group) awaitsLevel(kind core.RequestKind) bool {
 //   - core.DefaultGroup too, once it has met a member that lacks the level.
 //
 // Such a member counts until it answers with the level or is removed, even if it falls silent. The
-// raise cannot be undone, so it must not follow from a mere restart of the last old node. Only a
-// node that has started after that one has stopped takes it for dead.
+// raise cannot be undone, so it must not follow from a mere restart of the last old node. An old
+// member counts as dead only for a node that has not heard it since its own start.
 //
 // Only replies announce a level, and a follower gets none, so it asks the members.
 type levelWatch struct {

@@ -83,8 +83,8 @@ func (r *raise) start(w *whole.World) whole.Load {
 	}}
 }
 
-// disturb tries a write, and then ends or isolates a node for a while. It prefers the leader, above
-// all one that has just appended the raise.
+// disturb tries a write, and then kills or isolates a node for a while. It prefers the leader, and
+// strikes early if a node has appended the raise.
 func (r *raise) disturb(w *whole.World, live []core.NodeID) {
 	_ = r.increment(w, whole.Pick(w, live...)) // it counts the outcome
 	isAppended := func(id core.NodeID) bool { return w.Host(id).Group().Upgrading }
