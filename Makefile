@@ -1,10 +1,10 @@
 # Everything that is done often. `make help` lists it.
 
-VERSION := $(shell sed -n 's/^const Release = "\(.*\)"/\1/p' cli/internal/build/build.go)
+VERSION := $(shell sed -n 's/^const Release = "\(.*\)"/\1/p' cli/internal/program/build/build.go)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
 PACKAGE := github.com/tidelock-raft/tidelock
-LDFLAGS := -s -w -X $(PACKAGE)/cli/internal/build.version=$(VERSION) \
-	-X $(PACKAGE)/cli/internal/build.commit=$(COMMIT)
+LDFLAGS := -s -w -X $(PACKAGE)/cli/internal/program/build.version=$(VERSION) \
+	-X $(PACKAGE)/cli/internal/program/build.commit=$(COMMIT)
 LINKS := raft-node raft-client
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
@@ -94,7 +94,7 @@ test-all: ## run the tests of test, test-lab and test-slow
 
 # Packages whose tests run on one goroutine although .ci/concurrent lists them, or start other programs.
 NO_RACE := tidelock/plugins/sim|machinesim|capacitysim|rostersim|scripting/(lua|luatest|internal/(behaviour|luagen|redislib))
-NO_RACE := $(NO_RACE)|core/(raft|internal/tidy)|cli/internal/lab/e2e|cli/plugins|examples|tidelock/scripting
+NO_RACE := $(NO_RACE)|core/(raft|internal/tidy)|cli/internal/lab/e2e|cli/internal/cmd/plugins|examples|tidelock/scripting
 RACE = $$(.ci/concurrent | grep -vE '/($(NO_RACE)$(if $(WITHOUT),|$(WITHOUT)))$$' | grep -E '/($(or $(IN),.*))$$')
 
 race: ## run the tests with concurrency under the race detector, but for those of whole programs: IN=regexp WITHOUT=regexp
@@ -115,7 +115,7 @@ test-replace-all: ## replace all hosts of the recommended set-up unattended, at 
 	E2E_FULL_SIZE=1 $(GOTEST) -tags setup -count=1 -v -timeout 45m -run 'TestRecommendedSetup/^replace-all$$' ./cli/internal/lab/e2e
 
 test-up: build ## type the commands of a first day, on the default ports of a network namespace
-	cli/internal/up/test.sh
+	cli/internal/cmd/up/test.sh
 
 ui: build ## test the page at /ui in Debian's chromium: SHOTS=directory for screenshots
 	@command -v chromium >/dev/null || { echo 'chromium is not installed'; exit 1; }
@@ -139,7 +139,7 @@ differential: ## compare random programs with Debian's lua5.1: SEED=first PROGRA
 	@command -v lua5.1 >/dev/null || { echo 'lua5.1 is not installed'; exit 1; }
 	GOGC=400 $(GOTEST) -timeout 60m -run EqualsRealLua ./scripting/lua -args \
 		-lua "$$(command -v lua5.1)" -first $(or $(SEED),0) -programs $(PROGRAMS)
-	$(GOTEST) -timeout 60m -run EqualsRealLua ./scripting/sandbox -args \
+	$(GOTEST) -timeout 60m -run EqualsRealLua ./scripting/internal/sandbox -args \
 		-lua "$$(command -v lua5.1)" -first $(or $(SEED),0) -programs $$(($(PROGRAMS) / 20))
 
 arm64: ## compare results, prices and states of scripts with amd64, on an emulated processor
@@ -165,7 +165,7 @@ sim-roster: ## simulate joins, promotions and exchanges of voters with faults: S
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
 sim-deploys: ## push, roll back and restore tenants against a model of their rows: SEED=first SEEDS=number
-	cd cli/script && $(GOTEST) -timeout 60m -v -run '^TestDeploysAgainstAModel$$' -args \
+	cd cli/internal/cmd/script && $(GOTEST) -timeout 60m -v -run '^TestDeploysAgainstAModel$$' -args \
 		-deploys.first $(or $(SEED),1) -deploys.seeds $(or $(SEEDS),200)
 
 whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1

@@ -8,10 +8,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/client"
-	"github.com/tidelock-raft/tidelock/cli/internal/args"
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/client"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // parsed runs a command line with another action for every command, and returns the context that

@@ -8,10 +8,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/client"
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/client"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/node"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/node"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // maxListed is the number of commands or flags that --help may list without a further heading.

@@ -7,8 +7,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/calls"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // Apply executes commands; see core.StateMachine. A command is what EncodeCall makes, its

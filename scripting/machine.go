@@ -15,12 +15,12 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/internal/upkeep"
 	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // ScriptError is why a script was refused; every error of New is one.

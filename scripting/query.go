@@ -3,9 +3,9 @@ package scripting
 import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/internal/views"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )

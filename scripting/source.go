@@ -10,21 +10,21 @@ import (
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
 // Source is the text of a script and the name of its file. Its fields are:
 //
 //	Name string  the file name, for messages
-//	Text []byte  the file, or its sandbox.Bundle with the modules that it requires
+//	Text []byte  the file, bundled with the modules that it requires
 type Source = requests.Source
 
 // ReadSource reads a script and, from its directory and below, the modules that it requires
 // directly or indirectly. Missing modules and sources that are too long are errors of New. Files
-// may have a byte-order mark, be UTF-16, and begin with a #! line: see sandbox.Typed. Errors are
-// those of the file system. The paths "kv" and "redis" are the newest versions of the built-in
-// machines, unless there is such a file.
+// may have a byte-order mark, be UTF-16, and begin with a #! line. Errors are those of the file
+// system. The paths "kv" and "redis" are the newest versions of the built-in machines, unless
+// there is such a file.
 func ReadSource(path string) (Source, error) {
 	if src, ok := builtInAt(path); ok {
 		return src, nil
@@ -40,6 +40,15 @@ func ReadSource(path string) (Source, error) {
 	}
 	defer dir.Close()
 	return withModules(src.Name, text, dir.FS())
+}
+
+// ReadSourceFS is ReadSource for a script in the root of dir, such as a folder of an embed.FS.
+func ReadSourceFS(dir fs.FS, name string) (Source, error) {
+	text, err := readFile(dir.Open(name))
+	if err != nil {
+		return Source{Name: name}, fmt.Errorf("read script: %w", err)
+	}
+	return withModules(name, text, dir)
 }
 
 // withModules returns the source of a script with the modules that it requires from dir.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
 
 // TestEntriesAreForgotten when they are applied, those of a look before the last included.

@@ -10,11 +10,11 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
 	"github.com/tidelock-raft/tidelock/scripting/internal/views"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 

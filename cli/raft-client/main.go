@@ -4,7 +4,7 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/client"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/client"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 )
 

@@ -4,8 +4,8 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/node"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/node"
 	_ "github.com/tidelock-raft/tidelock/plugins/standard"
 )
 

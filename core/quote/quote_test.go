@@ -77,3 +77,10 @@ func ExamplePath() {
 	fmt.Println(quote.Path("-rf"), quote.Path("-a b"), quote.Path("data/-1"))
 	// Output: ./-rf './-a b' data/-1
 }
+
+func TestEachFormatsAndEscapes(t *testing.T) {
+	got := strings.Join(quote.Each([]any{7, "a\nb"}), "|")
+	if want := `7|a\nb`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

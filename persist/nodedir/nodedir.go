@@ -15,8 +15,8 @@
 //
 // Each JSON file has a checksum in the format of persist/internal/jsonsum.
 //
-// The running node (plugins/server) and the commands for stopped nodes (cli/internal/datadir) share
-// it. It does not open stores.
+// The running node (plugins/server) and the commands for stopped nodes
+// (cli/internal/recovery/datadir) share it. It does not open stores.
 package nodedir
 
 import (

@@ -8,12 +8,12 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/node"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/dispatch"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/guard"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/route"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -33,9 +33,9 @@ import (
 //	    described            all others: answers @describe, if the machine does not; then
 //	    timekeeper.Punctual  holds queries back while rows are overdue; then node.Node
 type layers struct {
-	clients *route.Host // for the APIs
-	program *route.Host // for the program that runs the node, which needs no credentials
-	routes  *route.Host // for the port of routes
+	clients *dispatch.Host // for the APIs
+	program *dispatch.Host // for the program that runs the node, which needs no credentials
+	routes  *dispatch.Host // for the port of routes
 
 	closers []io.Closer
 }
@@ -53,7 +53,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		return l, err
 	}
 	p.relay = relay.New(p.relayConfig())
-	var below *route.Router
+	var below *dispatch.Router
 	p.machines = machines.New(machines.Config{
 		Node: c.ID, Log: c.Log, Language: c.Development.Language, Services: p.services,
 		Store: p.store, Records: p.records, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
@@ -65,7 +65,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		GrowthBytes: p.growthBytes, Unrestored: p.notes,
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}, n)
-	below = route.NewRouter(route.Config{
+	below = dispatch.NewRouter(dispatch.Config{
 		Node: c.ID, Cluster: p.cluster, Replicas: p.replicas, Relay: p.relay,
 		Directory: p.machines.Answer, ChangeMembers: p.machines.ChangeMembers,
 		Transfer: p.machines.Transfer, ScriptIn: p.scriptIn, SubmitScript: p.machines.SubmitScript,
@@ -85,8 +85,8 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	if m, ok := c.Monitor.(machineMonitor); ok {
 		m.AttachMachines(p.cluster.Directory, p.replicas.Holding)
 	}
-	return layers{route.NewHost(clients, p.guard, below), route.NewHost(program, p.guard, below),
-		route.NewHost(routes, p.guard, below),
+	return layers{dispatch.NewHost(clients, p.guard, below), dispatch.NewHost(program, p.guard, below),
+		dispatch.NewHost(routes, p.guard, below),
 		[]io.Closer{p.guard, p.machines, p.seeds, p.relay, p.replicas}}, nil
 }
 
@@ -140,7 +140,7 @@ func (p *parts) relayedTo(g core.GroupID) core.Service {
 		s = guard.Relayed(s, r.Access)
 	}
 	if leader := p.keeper.LeaderIfStalled(g); leader != 0 {
-		s = route.Stalled(s, leader)
+		s = dispatch.Stalled(s, leader)
 	}
 	return s
 }

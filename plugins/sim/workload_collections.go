@@ -4,10 +4,10 @@ import (
 	"bytes"
 	_ "embed" // for the machine
 	"fmt"
+	"testing/fstest"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -17,9 +17,11 @@ var collectionsLua []byte
 // collectionsIn returns a version of the machine that adds every kind of collection and allow to
 // Registers. It needs version 6 of the language.
 func collectionsIn(version int) scripting.Source {
-	return scripting.Source{Name: "collections.lua", Text: sandbox.Bundle([]sandbox.File{
-		{Text: withVersion(collectionsLua, version)}, {Module: "registers", Text: registersLua},
-	})}
+	src, _ := scripting.ReadSourceFS(fstest.MapFS{ // never fails: the files are in memory
+		"collections.lua": {Data: withVersion(collectionsLua, version)},
+		"registers.lua":   {Data: registersLua},
+	}, "collections.lua")
+	return src
 }
 
 // withVersion returns the text of a machine of version 1 with another version.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // maxTrials bounds the trials of a plan. Each leaves out the rows that have failed in the one

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/transport/grpc/peerpb"
+	"github.com/tidelock-raft/tidelock/transport/grpc/internal/peerpb"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 	"github.com/tidelock-raft/tidelock/transport/link"
 )

@@ -23,7 +23,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/grpc"
-	"github.com/tidelock-raft/tidelock/transport/grpc/peerpb"
+	"github.com/tidelock-raft/tidelock/transport/grpc/internal/peerpb"
 )
 
 // printer is an inbox that sends a description of each message to a channel.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/codec"
-	"github.com/tidelock-raft/tidelock/transport/grpc/peerpb"
+	"github.com/tidelock-raft/tidelock/transport/grpc/internal/peerpb"
 )
 
 // errMalformed is returned for packets that no node sends.

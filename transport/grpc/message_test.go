@@ -17,7 +17,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/codec"
-	"github.com/tidelock-raft/tidelock/transport/grpc/peerpb"
+	"github.com/tidelock-raft/tidelock/transport/grpc/internal/peerpb"
 	"github.com/tidelock-raft/tidelock/transport/transporttest"
 )
 

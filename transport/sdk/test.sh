@@ -103,4 +103,4 @@ if [ -z "${TIDELOCK_OLD:-}" ]; then
 fi
 export TIDELOCK_SDK=$work E2E_PROGRAMS=$work/bin
 go test -count=1 -vet=off -timeout 60m -tags sdk -run "^TestSDK${RUN:-}" \
-	./cli/internal/lab/e2e ./cli/internal/types
+	./cli/internal/lab/e2e ./cli/internal/cmd/types

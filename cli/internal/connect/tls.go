@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/tlsflags"
+	"github.com/tidelock-raft/tidelock/cli/internal/config/tlsflags"
 	"github.com/tidelock-raft/tidelock/transport/client"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )

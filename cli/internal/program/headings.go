@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 )
 
 // Connection is the heading of the flags that say how to reach a cluster. Headings that begin with

@@ -19,7 +19,7 @@ var pure = []string{
 // chance, concurrency, input and output, and maps, whose iterators come in any order.
 var impure = []string{
 	"time", "sync", "math/rand", "crypto/rand", "log", "os", "net", "io", "syscall", "runtime",
-	"context", "maps", "unsafe",
+	"context", "maps", "unsafe", Module + "/core/sleep",
 }
 
 // isPure reports whether rule 30 holds for the package.
@@ -95,11 +95,23 @@ const inMachine = "scripting/internal/"
 // further packages in inMachine, and what all parts need.
 func machinePart(name, parts, further string) arrow {
 	to := []string{"core!", "core/access", "core/msgpack", "core/garbage",
-		"scripting/lua", "scripting/state", "scripting/value"}
+		"scripting/lua", "scripting/internal/state", "scripting/value"}
 	for other := range strings.FieldsSeq(parts + " " + further + " calls effects installed script") {
 		to = append(to, inMachine+other)
 	}
 	return arrow{from: inMachine + name, to: to}
+}
+
+// layers are the folders of cli/internal. Each may import only those that follow it.
+var layers = []string{"lab", "cmd", "process", "recovery", "connect", "config", "input", "program"}
+
+// layer returns the arrow of one of layers.
+func layer(name string) arrow {
+	to := []string{"core", "plugins", "transport", "persist", "scripting"}
+	for _, lower := range layers[slices.Index(layers, name)+1:] {
+		to = append(to, "cli/internal/"+lower)
+	}
+	return arrow{"cli/internal/" + name, to, true}
 }
 
 var arrows = []arrow{
@@ -127,7 +139,7 @@ var arrows = []arrow{
 		"transport/api/port"}, true},
 	{"plugins/standard", []string{"plugins", "transport", "persist", "scripting"}, false},
 	{"plugins/minimal", []string{"plugins", "transport", "persist", "scripting"}, false},
-	part("route", "replicas cluster guard relay answer", "core", "scripting", "transport/api!"),
+	part("dispatch", "replicas cluster guard relay answer", "core", "scripting", "transport/api!"),
 	part("machines", "replicas records cluster guard relay seeds answer background",
 		"core", "persist/nodedir", "plugins/internal", "scripting!", "transport/api!",
 		"transport/api/diagnose", "scripting/value"),
@@ -190,11 +202,16 @@ var arrows = []arrow{
 	machinePart("stored", "requests", "libraries"),
 	machinePart("requests", "", "bundle"),
 	{"scripting", []string{"core!", "core/access", "core/msgpack", "core/garbage"}, true},
+	layer("lab"), layer("cmd"), layer("process"), layer("recovery"),
+	layer("connect"), layer("config"), layer("input"), layer("program"),
 	{"cli", []string{"core", "plugins", "transport", "persist", "scripting"}, true},
 	{"examples/stock", []string{"cli!", "core!", "plugins", "scripting"}, false},
 	{"examples/visits", []string{"cli!", "core!", "plugins", "scripting", "transport/secure"}, false},
 	{"examples", []string{"core", "plugins", "transport", "persist", "scripting"}, true},
 }
+
+// plumbing are the packages that all others but core may import.
+var plumbing = []string{"core/quote", "core/sleep"}
 
 // checkArrows is rule 31. Tests may import what they like.
 func checkArrows(p *Package, report Report) {
@@ -219,9 +236,10 @@ func checkArrows(p *Package, report Report) {
 func (a arrow) allows(file, imported string) bool {
 	imported, inside := strings.CutPrefix(imported, Module+"/")
 	if !inside {
-		return a.foreign || !strings.Contains(strings.Split(imported, "/")[0], ".")
+		isWording := within(imported, "github.com/dustin/go-humanize") && !within(a.from, "core")
+		return a.foreign || isWording || !strings.Contains(strings.Split(imported, "/")[0], ".")
 	}
-	if imported == "core/quote" { // all that print may use it
+	if slices.Contains(plumbing, imported) {
 		return a.from != "core"
 	}
 	if imported == "plugins" && file == "plugin.go" {

@@ -8,7 +8,7 @@ import (
 )
 
 // frozen are the packages that must not change; see the comment of package scripting.
-var frozen = []string{"scripting/sandbox", "scripting/internal/language5"}
+var frozen = []string{"scripting/internal/sandbox", "scripting/internal/language5"}
 
 // checkStatements is rule 24. The statement before the condition of an if declares variables, or
 // assigns to something that the condition reads. Any other effect is easily missed there.

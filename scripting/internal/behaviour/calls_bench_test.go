@@ -3,8 +3,8 @@ package behaviour
 import (
 	"testing"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	stock "github.com/yuin/gopher-lua"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	. "github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	. "github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
 
 // hostileBefore and hostileAfter make a whole script of a chunk, with a command that does harm, one

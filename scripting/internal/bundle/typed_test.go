@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 )
 
 // TestTyped: what is typed or pasted outside of strings and comments reads as it is meant.

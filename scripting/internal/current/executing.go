@@ -6,7 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
 
 // Executing publishes to other goroutines what Apply is doing. It reads no clock, which would cost

@@ -9,8 +9,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 

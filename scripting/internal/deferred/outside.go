@@ -8,7 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/current"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
 
 // A script stores its calls to outside services in the outbox; see script.OutboxName. The machine

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"iter"
 
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 

@@ -7,7 +7,7 @@ import (
 	"iter"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
 
 // TimerID identifies a timer. Timers fire in the order of their ids.

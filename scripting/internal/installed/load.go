@@ -7,9 +7,9 @@ import (
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/internal/language5"
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
 // The versions of the language that this program runs.

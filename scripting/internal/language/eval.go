@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // EvalName is the only query of an Evaluator, and the file name in its messages.

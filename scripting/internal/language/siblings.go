@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // This file has the forms of methods that lua.Rules.SiblingOptions adds.

@@ -1,7 +1,7 @@
 package language5
 
 import (
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 )
 
 // Warnings implements script.Interpreter. New scripts are judged by the newest version of the

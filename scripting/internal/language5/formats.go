@@ -6,8 +6,8 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/jsontext"
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 

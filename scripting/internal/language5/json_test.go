@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/jsontext"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 

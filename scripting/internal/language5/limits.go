@@ -3,7 +3,7 @@ package language5
 import (
 	lua "github.com/yuin/gopher-lua"
 
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 )
 
 // setLimits reads what the script says about its calls: limits = {steps = ..., bytes = ...}, of

@@ -1,8 +1,8 @@
 package language5
 
 import (
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
 // globals are the global names of a script besides the libraries of Lua.

@@ -3,8 +3,8 @@ package language5
 import (
 	"context"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/sandbox"
 )
 
 // Watch implements script.Interpreter. It wraps the meter of the sandbox, which stays as it is.

@@ -1,6 +1,6 @@
 package requests
 
-import "github.com/tidelock-raft/tidelock/scripting/state"
+import "github.com/tidelock-raft/tidelock/scripting/internal/state"
 
 // The names of the reserved calls that only package scripting encodes. Package reserved has the
 // others.

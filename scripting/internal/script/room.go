@@ -1,6 +1,6 @@
 package script
 
-import "github.com/tidelock-raft/tidelock/scripting/state"
+import "github.com/tidelock-raft/tidelock/scripting/internal/state"
 
 // maxUncounted is how much of the collections of state.uncounted the size leaves out, in bytes. It
 // decides which commands fail, so it must never change.

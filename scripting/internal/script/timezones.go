@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 

@@ -1,6 +1,6 @@
 package spool
 
-import "github.com/tidelock-raft/tidelock/scripting/state"
+import "github.com/tidelock-raft/tidelock/scripting/internal/state"
 
 // pageItems is the number of items that a cursor takes from a view at a time.
 const pageItems = 64

@@ -3,7 +3,7 @@ package stored
 import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
 
 // HasRows reports whether a map of s has a row, or a state.value differs from its initial value.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
 
 // IsRollback reports whether s replaces a later version of itself.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
 
 // ProgressOf returns the builds and conversions of a state. failure describes one that has stopped.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/rowdiff"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // A push or a rollback sorts the rows for each order that is new, and commands wait meanwhile.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 )
 
 // When a script with a function in convert takes over, a companion of that map gets a cursor; see

@@ -10,8 +10,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
-	"github.com/tidelock-raft/tidelock/scripting/state"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 

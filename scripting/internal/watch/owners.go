@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/state"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
 
 // The state maps the key of an owner to the prefix of its rows, and not the other way. The types

@@ -85,7 +85,7 @@ func declareCause(c cause) cause {
 	return c
 }
 
-// The rule for these causes is in cli/cluster/why, because it reads a data directory.
+// The rule for these causes is in cli/internal/cmd/cluster/why, because it reads a data directory.
 var (
 	_ = declareCause(cause{
 		name: "damaged", severity: Error, subject: subjectDamage,

@@ -14,24 +14,24 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/cluster"
-	"github.com/tidelock-raft/tidelock/cli/cluster/recover"
-	"github.com/tidelock-raft/tidelock/cli/internal/acceptreplay"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/acceptreplay"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/calls"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/recover"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/log"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/machine"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/ready"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/rejoin"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/restore"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/status"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timers"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timezones"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/users"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
-	"github.com/tidelock-raft/tidelock/cli/internal/machine"
-	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/internal/timers"
-	"github.com/tidelock-raft/tidelock/cli/internal/timezones"
-	"github.com/tidelock-raft/tidelock/cli/log"
-	"github.com/tidelock-raft/tidelock/cli/ready"
-	"github.com/tidelock-raft/tidelock/cli/rejoin"
-	"github.com/tidelock-raft/tidelock/cli/restore"
-	"github.com/tidelock-raft/tidelock/cli/script"
-	"github.com/tidelock-raft/tidelock/cli/status"
-	"github.com/tidelock-raft/tidelock/cli/users"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -114,7 +114,7 @@ func rootOf(name string, env connect.Env) *cli.Command {
 		}
 	case "raft-client":
 		root.Subcommands = append(users.New(env), cluster.New(env), script.New(env), status.New(env),
-			outside.New(env), machine.New(env), log.New(env), timers.New(env), timezones.New(env))
+			calls.New(env), machine.New(env), log.New(env), timers.New(env), timezones.New(env))
 	default:
 		return nil
 	}

@@ -85,7 +85,7 @@ func (s ruleSources) makesLoss(function string, seen map[string]bool) bool {
 
 // losingCauses returns the causes whose advice may give up data.
 func (s ruleSources) losingCauses() []string {
-	found := map[string]bool{"damaged": true} // its rule is in cli/cluster/why
+	found := map[string]bool{"damaged": true} // its rule is in cli/internal/cmd/cluster/why
 	for function, names := range s.uses {
 		for _, name := range names {
 			if cause := s.causes[name]; cause != "" && s.makesLoss(function, map[string]bool{}) {

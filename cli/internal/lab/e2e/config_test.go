@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // TestOneFileStartsFiveNodesAndAGateway starts all with the same file, and only --id besides.

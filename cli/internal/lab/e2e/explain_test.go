@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 const salesScript = `local sales, total = state.map("sales"), state.value("total", 0)

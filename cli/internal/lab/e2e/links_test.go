@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/cli/client"
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/client"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/node"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/node"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // linked returns the programs as a release has them: raft-node and raft-client are links.

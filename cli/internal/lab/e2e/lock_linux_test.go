@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // lockScripts are the commands of the cases. Each that keeps running writes the file pid.

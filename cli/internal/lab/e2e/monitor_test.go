@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 	"github.com/tidelock-raft/tidelock/transport/secure/securetest"

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/cli/client"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/client"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 )
 

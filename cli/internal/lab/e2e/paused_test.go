@@ -17,7 +17,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // billingScript makes calls by a command, by a timer that is always due again, and by migrate.

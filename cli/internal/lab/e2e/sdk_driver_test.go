@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // The tests of transport/sdk run in make test-sdk. It installs both packages and their drivers in

@@ -3,7 +3,7 @@ package e2e
 import (
 	"strings"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // The jobs of the section Restore of docs/operate/backups.md, and of point-in-time-recovery.md.

@@ -3,7 +3,7 @@ package e2e
 import (
 	"regexp"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // oldHostsReturnJob restores the cluster on new hosts, and then starts a majority of the old ones.

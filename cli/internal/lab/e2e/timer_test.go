@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // TestTimersFireWhicheverNodeLeads sets timers, and kills the leader and then all nodes. Each timer

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // unattended restarts the only node of a cluster, and waits until it answers. A shell redirects its

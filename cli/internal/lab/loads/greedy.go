@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/front"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+	"github.com/tidelock-raft/tidelock/cli/internal/process/front"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )

@@ -17,7 +17,7 @@ var alarms = []Mutant{
 		New:  "if p.index >= s.AppliedIndex {",
 	}, {
 		Name: "alarms: a directory whose log has lost its end is called intact",
-		File: "cli/internal/datadir/damage.go", Package: "cli/internal/datadir",
+		File: "cli/internal/recovery/datadir/damage.go", Package: "cli/internal/recovery/datadir",
 		Test: "TestExamineRefusesWhatANodeRefuses",
 		Old:  "err = runs.Check(d.Store, dir, owner)",
 		New:  "_ = runs",

@@ -3,11 +3,11 @@ package main
 // applications are the mutants of indexes, conversions and calls to outside services.
 var applications = []Mutant{
 	{
-		Name: "a build misses writes behind its cursor", File: "scripting/state/space.go",
+		Name: "a build misses writes behind its cursor", File: "scripting/internal/state/space.go",
 		Old: "if s.key(at) < o.sorted {", New: "if o.sorted == beyond {",
 		Test: "TestBuildChangesNoOutcome", Package: behaviour,
 	}, {
-		Name: "an index sorts by its first field only", File: "scripting/state/fields.go",
+		Name: "an index sorts by its first field only", File: "scripting/internal/state/fields.go",
 		Old:      "\t\tif more, ok := rankPlain(dst, scanField(val, name)); ok {",
 		New:      "rest = \"\"\nif more, ok := rankPlain(dst, scanField(val, name)); ok {",
 		Violates: "an index is sorted",
@@ -25,7 +25,7 @@ var applications = []Mutant{
 		Old: "(o.History != 0 || o.Made <= h.From)", New: "o.History != 0",
 		Test: "TestAnotherHistorySendsNothingUntilItIsResumed", Package: "plugins/internal/outbox",
 	}, {
-		Name: "a push does not finish a build", File: "scripting/state/reorder.go",
+		Name: "a push does not finish a build", File: "scripting/internal/state/reorder.go",
 		Old: "\t\t\tif sorts {",
 		New: "\t\t\tif sorts && !slices.ContainsFunc(c.orders, func(o *collection) bool {\n" +
 			"return o.by == name }) {",

@@ -17,7 +17,7 @@ var health = []Mutant{
 		File: "cli/internal/connect/backup.go",
 		Old:  "through, at = endpoint, reply.Index",
 		New:  "through = endpoint",
-		Test: "TestSaveHasEveryAcknowledgedWrite", Package: "cli/cluster/snapshot",
+		Test: "TestSaveHasEveryAcknowledgedWrite", Package: "cli/internal/cmd/cluster/snapshot",
 	}, {
 		Name: "the newest backup is the one with the latest name",
 		File: "persist/archive/order.go",

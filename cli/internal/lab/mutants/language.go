@@ -42,20 +42,20 @@ var language = []Mutant{
 		New:      `hi = min(hi, s.rankOfCursor(f, c, "through", through)-1)`,
 		Violates: "adjacent pages of an index over a list add up",
 	}, {
-		Name: "a followed range ends before its last row", File: "scripting/state/visits.go",
+		Name: "a followed range ends before its last row", File: "scripting/internal/state/visits.go",
 		Old: `min(x.hi, x.stop+"\x00")`, New: "min(x.hi, x.stop)",
 		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: behaviour,
 	}, {
-		Name: "a view loses a row that was moved", File: "scripting/state/move.go",
+		Name: "a view loses a row that was moved", File: "scripting/internal/state/move.go",
 		Old:  "if len(s.views) == 0 {",
 		New:  "if true {",
-		Test: "TestSpaceThatCompactsEqualsOneThatDoesNot", Package: "scripting/state",
+		Test: "TestSpaceThatCompactsEqualsOneThatDoesNot", Package: "scripting/internal/state",
 	}, {
-		Name: "a cut is no write for followers", File: "scripting/state/cut.go",
+		Name: "a cut is no write for followers", File: "scripting/internal/state/cut.go",
 		Old: "s.Space.noteCut(r)", New: "",
 		Test: "TestFollowersGetEveryChangeAndRunForNoOtherUser", Package: behaviour,
 	}, {
-		Name: "a removed element stays in its index", File: "scripting/state/each.go",
+		Name: "a removed element stays in its index", File: "scripting/internal/state/each.go",
 		Old: "bytes.Compare); !stays {", New: "bytes.Compare); !stays && len(now) == 0 {",
 		Violates: "adjacent pages of an index over a list add up",
 	},

@@ -10,7 +10,7 @@ var settings = []Mutant{
 		New:  "level = max(level, core.LevelDirectory)",
 	}, {
 		Name: "settings: an upgrade does not wait for the machines",
-		File: "cli/cluster/upgrade/upgrade.go", Package: "cli/cluster/upgrade",
+		File: "cli/internal/cmd/cluster/upgrade/upgrade.go", Package: "cli/internal/cmd/cluster/upgrade",
 		Test: "TestUpgradeSaysWhatIsLeft",
 		Old:  "return out, out.awaitMachines(ctx, s, o)\n}",
 		New:  "return out, nil\n}",
@@ -46,12 +46,12 @@ var settings = []Mutant{
 var tasks = []Mutant{
 	{
 		Name: "tasks: a command outlives its lock",
-		File: "cli/internal/lock/lease.go", Parts: "locks", Rule: "locks",
+		File: "cli/internal/cmd/kv/lock/lease.go", Parts: "locks", Rule: "locks",
 		Old: "killAt    = 4",
 		New: "killAt    = 20",
 	}, {
 		Name: "tasks: a resumed import sends its last batch under a new key",
-		File: "cli/internal/importer/send.go", Parts: "locks", Rule: "imports",
+		File: "cli/internal/cmd/importer/send.go", Parts: "locks", Rule: "imports",
 		Old: "return s.send(ctx, calls, false)",
 		New: "s.at.Batch++\n\t\treturn s.send(ctx, calls, false)",
 	}, {

@@ -14,12 +14,12 @@ var undos = []Mutant{
 		New: "range space.Misses()[:0]",
 	}, {
 		Name: "undo: the client does not read the log up to its guard",
-		File: "cli/log/undo_steps.go", Parts: "whole-undo", Rule: "undos",
+		File: "cli/internal/cmd/log/undo_steps.go", Parts: "whole-undo", Rule: "undos",
 		Old: "err = u.catchUp(ctx, core.Index(index))",
 		New: "u.undo.Next(&core.Entry{Position: core.Position{Index: core.Index(index)}})",
 	}, {
 		Name: "undo: a step that is refused counts as the end",
-		File: "cli/log/undo_steps.go", Parts: "whole-undo", Rule: "undos",
+		File: "cli/internal/cmd/log/undo_steps.go", Parts: "whole-undo", Rule: "undos",
 		Old: "if rerun.IsRepeatable(err) {\n\t\treturn false, nil",
 		New: "if rerun.IsRepeatable(err) {\n\t\treturn true, nil",
 	},

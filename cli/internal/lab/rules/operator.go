@@ -15,20 +15,20 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	clicall "github.com/tidelock-raft/tidelock/cli/call"
-	"github.com/tidelock-raft/tidelock/cli/cluster"
+	clicall "github.com/tidelock-raft/tidelock/cli/internal/cmd/call"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/calls"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/importer"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/log"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/machine"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timers"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timezones"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/users"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/watch"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/importer"
-	"github.com/tidelock-raft/tidelock/cli/internal/machine"
-	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/internal/timers"
-	"github.com/tidelock-raft/tidelock/cli/internal/timezones"
-	"github.com/tidelock-raft/tidelock/cli/log"
-	"github.com/tidelock-raft/tidelock/cli/script"
-	"github.com/tidelock-raft/tidelock/cli/users"
-	"github.com/tidelock-raft/tidelock/cli/watch"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	native "github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -75,7 +75,7 @@ func (w *Workload) run(ctx context.Context, out io.Writer, words []string) error
 		},
 	}
 	root := &cli.Command{Name: line[0], Subcommands: append(users.New(env),
-		cluster.New(env), script.New(env), watch.New(env), machine.New(env), outside.New(env),
+		cluster.New(env), script.New(env), watch.New(env), machine.New(env), calls.New(env),
 		importer.New(env), timers.New(env), timezones.New(env), clicall.NewQuery(env),
 		log.New(env))}
 	if code := program.Run(ctx, env.Streams, root, line); code != exit.OK {

@@ -16,8 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/lock"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/lock"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"

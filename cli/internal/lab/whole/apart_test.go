@@ -14,21 +14,21 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/call"
-	"github.com/tidelock-raft/tidelock/cli/cluster"
-	"github.com/tidelock-raft/tidelock/cli/get"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/call"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/calls"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/export"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/get"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/put"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/log"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/machine"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/status"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timers"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/users"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/export"
-	"github.com/tidelock-raft/tidelock/cli/internal/machine"
-	"github.com/tidelock-raft/tidelock/cli/internal/outside"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/internal/timers"
-	"github.com/tidelock-raft/tidelock/cli/log"
-	"github.com/tidelock-raft/tidelock/cli/put"
-	"github.com/tidelock-raft/tidelock/cli/script"
-	"github.com/tidelock-raft/tidelock/cli/status"
-	"github.com/tidelock-raft/tidelock/cli/users"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -106,7 +106,7 @@ func (o operator) execute(
 	}
 	root := &cli.Command{Name: "raft-client", Subcommands: append(users.New(env), cluster.New(env),
 		put.New(env), get.New(env), call.New(env), call.NewQuery(env), log.New(env), script.New(env),
-		status.New(env), outside.New(env), timers.New(env), machine.New(env), export.New(env))}
+		status.New(env), calls.New(env), timers.New(env), machine.New(env), export.New(env))}
 	line = strings.ReplaceAll(line, "DIR", o.Dir)
 	if ids != "" {
 		line += " --endpoints " + strings.Join(endpoints, ",")

@@ -25,8 +25,8 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/front"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/memnet"
+	"github.com/tidelock-raft/tidelock/cli/internal/process/front"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/monitor"

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/internal/resolve"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment/source"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/plugins/server"

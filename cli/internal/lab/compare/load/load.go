@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/bench/histogram"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/bench/histogram"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/compare/system"
 )

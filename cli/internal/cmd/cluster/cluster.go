@@ -1,0 +1,49 @@
+// Package cluster is the group of commands that administer a cluster. Each command has a package of
+// its own.
+package cluster
+
+import (
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/admit"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/change"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/health"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/members"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/moves"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/recover"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/resync"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/snapshot"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/status"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/transfer"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/upgrade"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/why"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+)
+
+// New returns the group.
+func New(env connect.Env) *cli.Command {
+	snapshots := snapshot.New(env) // may write a backup to standard output
+	env = env.Advising()
+	return &cli.Command{
+		Name: "cluster", Usage: "administer a cluster",
+		Description: "Administers a cluster.\n\n" +
+			"  raft-client cluster status\n" +
+			"  raft-client cluster why\n" +
+			"  raft-client cluster members\n" +
+			"  raft-client cluster add 4 10.0.0.4:9004\n" +
+			"  raft-client cluster transfer 2\n" +
+			"  raft-client cluster remove 1 --plan\n" +
+			"  raft-client cluster resync 3\n" +
+			"  raft-client cluster snapshot save --all monday.tar   # a backup",
+		Subcommands: slices.Concat(
+			program.Commands("inspect", status.New(env), health.New(env), why.New(env), members.New(env)),
+			program.Commands("change the members", change.New(env)...),
+			program.Commands("move leaders and replicas", append(moves.New(env), transfer.New(env))...),
+			program.Commands("back up and upgrade", snapshots, upgrade.New(env)),
+			program.Commands("repair", resync.New(env), recover.New(env), admit.New(env)),
+		),
+	}
+}

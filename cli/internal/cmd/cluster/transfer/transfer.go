@@ -1,0 +1,146 @@
+// Package transfer is the command that transfers leadership to a node.
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// Options are the options of transfer.
+type Options struct {
+	connect.Options
+	To   core.NodeID // zero: the voter with the most entries
+	Plan bool
+}
+
+// New returns the command.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "transfer", Usage: "transfer leadership", ArgsUsage: "[NODE]",
+		Description: "Transfers leadership to a voter; by default, to the one with the most\n" +
+			"entries. Writes are delayed for a moment. If the node does not take over within an\n" +
+			"election timeout, the leader does not change.\n\n" +
+			"With --on-machine, the node becomes the desired leader of that machine, and takes over\n" +
+			"whenever it can.\n\n" +
+			"  raft-client cluster transfer 2 --plan\n" +
+			"  raft-client cluster transfer 2\n" +
+			"  raft-client cluster transfer 2 --on-machine shop\n" +
+			"  raft-client cluster transfer",
+		// Scripts that set RAFT_ON_MACHINE for other commands expect this one to ignore it.
+		Flags: append(connect.Flags(), connect.PlanFlag(), &cli.StringFlag{
+			Name: args.OnMachine, Usage: "`NAME` of the machine",
+		}),
+		Action: connect.Action(env, 0, 1, func(c *cli.Context, common connect.Options) error {
+			o := Options{Options: common, Plan: c.Bool("plan")}
+			machine, err := connect.ParseMachine(c)
+			if err != nil {
+				return err
+			}
+			if machine != "" {
+				o.Options = o.OfMachine(machine)
+			}
+			if c.NArg() == 1 {
+				to, err := connect.ParseNode(c.Command.Name, c.Args().First())
+				if err == nil {
+					err = o.CheckNodeNames(c.Context, c.Args().Slice())
+				}
+				if err != nil {
+					return err
+				}
+				o.To = to
+			}
+			if o.Plan {
+				return o.Print(o.plan(c.Context))
+			}
+			return o.Print(run(c.Context, o))
+		}),
+	}
+}
+
+// outcome is the result in JSON.
+type outcome struct {
+	Leader string     `json:"leader"`
+	Index  core.Index `json:"index"`
+	leader core.NodeID
+}
+
+func run(ctx context.Context, o Options) (outcome, error) {
+	s, err := o.Open()
+	if err != nil {
+		return outcome{}, err
+	}
+	defer s.Close()
+	leader, reply, err := s.Transfer(ctx, o.To)
+	return outcome{exit.Node(leader), reply.Index, leader}, err
+}
+
+// Text implements connect.Result.
+func (r outcome) Text(w io.Writer) error {
+	_, err := fmt.Fprintf(w, "OK leader=%d index=%d\n", r.leader, r.Index)
+	return err
+}
+
+// plan is the result of --plan.
+type plan diagnose.TransferPlan
+
+// plan returns the plan of the transfer.
+func (o Options) plan(ctx context.Context) (plan, error) {
+	s, err := o.Open()
+	if err != nil {
+		return plan{}, err
+	}
+	defer s.Close()
+	g, node, err := s.Group(ctx)
+	if err == nil && o.OnMachine != "" && g.Role != "leader" {
+		g, node, err = o.findLeader(ctx)
+	}
+	return plan(diagnose.PlanTransfer(g, node, o.To)), err
+}
+
+// findLeader returns the status of the leader of a machine, which need not be among the endpoints,
+// or zero values.
+func (o Options) findLeader(ctx context.Context) (g core.GroupStatus, node core.NodeID, err error) {
+	err = o.WithDirectory(func(c *client.Client) error {
+		census, err := c.Survey(ctx)
+		if err != nil {
+			return err
+		}
+		machine := census.Directory.Find(o.OnMachine, directory.Ready)
+		for _, n := range census.Nodes {
+			for _, r := range n.Replicas {
+				if machine != nil && r.Group == machine.ID && r.Role == "leader" && r.Term > g.Term {
+					g, node = r.GroupStatus, n.Node
+				}
+			}
+		}
+		return nil
+	})
+	return g, node, err
+}
+
+// Text implements connect.Result.
+func (p plan) Text(w io.Writer) error {
+	text := "nothing was changed; the plan is:\n"
+	if p.Refused != "" {
+		text += "refused: " + quote.Terminal(p.Refused) + "\n"
+	} else {
+		text += fmt.Sprintf("leader  %d, then %d\n"+
+			"wait    until node %d has %d more entries; new writes are delayed\n"+
+			"limit   an election timeout; after it node %d remains the leader\n",
+			p.From, p.To, p.To, p.Missing, p.From)
+	}
+	_, err := io.WriteString(w, text)
+	return err
+}

@@ -1,0 +1,144 @@
+// Package contexts has the commands that keep endpoints, TLS and a user under a name. Package
+// connect applies them.
+package contexts
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+)
+
+// A change waits lockTime for another to end, and looks after each lockPause.
+const (
+	lockTime  = 10 * time.Second
+	lockPause = 10 * time.Millisecond
+)
+
+// New returns the group.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "context", Usage: "save endpoints, TLS settings and a user under a name",
+		Description: "Commands use the context that --context names, or else the current one unless\n" +
+			"--endpoints is set. Flags and environment variables override its values. Contexts are\n" +
+			"in tidelock/contexts.json in the user's configuration directory, such as ~/.config.\n\n" +
+			"  raft-client context add prod --endpoints a:8101,b:8102,c:8103 --tls.ca ca.pem\n" +
+			"  raft-client context use prod\n" +
+			"  raft-client get x --context staging",
+		Subcommands: []*cli.Command{
+			newAdd(env),
+			command(env, "use", "NAME", "make a context the current one", 1, 1, use,
+				"Commands then use this context, unless --context or --endpoints is set. The name\n"+
+					"none clears the current context.\n\n"+
+					"  raft-client context use prod"),
+			command(env, "list", "", "list the contexts", 0, 0, list,
+				"Lists the contexts, and marks the one that commands use.\n\n  raft-client context list"),
+			command(env, "show", "[NAME]", "print a context, without its secrets", 0, 1, show,
+				"Prints a context, by default the one that commands use.\n\n"+
+					"  raft-client context show prod"),
+			command(env, "remove", "NAME", "remove a context", 1, 1, remove,
+				"Removes a context, but not the files that it names.\n\n"+
+					"  raft-client context remove prod"),
+		},
+	}
+}
+
+// action is a command for the file at path.
+type action func(c *cli.Context, path string) (connect.Result, error)
+
+func command(
+	env connect.Env, name, arguments, usage string, least, most int, run action, text string,
+) *cli.Command {
+	return &cli.Command{
+		Name: name, ArgsUsage: arguments, Usage: usage, Description: text,
+		Flags: []cli.Flag{program.OutputFlag()},
+		Action: func(c *cli.Context) error {
+			o, err := connect.ParseLocal(env, c, least, most)
+			if err != nil {
+				return err
+			}
+			if env.Files.Contexts == "" {
+				return exit.Usagef("there is no directory for contexts; set HOME or XDG_CONFIG_HOME")
+			}
+			result, err := run(c, env.Files.Contexts)
+			if errors.Is(err, exit.ErrUsage) {
+				return err
+			}
+			return o.Print(result, err)
+		},
+	}
+}
+
+// changed is the result of a change in JSON.
+type changed struct {
+	Context string `json:"context"`
+	Current string `json:"current"`
+}
+
+// Text implements connect.Result.
+func (r changed) Text(w io.Writer) error {
+	_, err := quote.Fprintf(w, "OK context=%s current=%s\n", r.Context, r.Current)
+	return err
+}
+
+// change reads, changes and writes the file under a lock, so that no concurrent change is lost.
+func change(path, name string, edit func(*connect.Contexts) error) (connect.Result, error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return nil, err
+	}
+	held, err := vfs.OS().Lock(path + ".lock")
+	for end := time.Now().Add(lockTime); errors.Is(err, vfs.ErrLocked) && time.Now().Before(end); {
+		time.Sleep(lockPause)
+		held, err = vfs.OS().Lock(path + ".lock")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("lock %s: %w", path, err)
+	}
+	defer held.Close()
+	all, err := connect.ReadContexts(path)
+	if err == nil {
+		err = edit(&all)
+	}
+	if err != nil {
+		return nil, err
+	}
+	result := changed{name, all.Current}
+	if all.Current == "" {
+		result.Current = connect.NoContext
+	}
+	return result, all.Write(path)
+}
+
+func use(c *cli.Context, path string) (connect.Result, error) {
+	name := c.Args().First()
+	return change(path, name, func(all *connect.Contexts) (err error) {
+		all.Current = ""
+		if name != connect.NoContext {
+			all.Current = name
+			_, err = all.Find(name)
+		}
+		return err
+	})
+}
+
+func remove(c *cli.Context, path string) (connect.Result, error) {
+	name := c.Args().First()
+	return change(path, name, func(all *connect.Contexts) error {
+		_, err := all.Find(name)
+		delete(all.ByName, name)
+		if all.Current == name {
+			all.Current = ""
+		}
+		return err
+	})
+}

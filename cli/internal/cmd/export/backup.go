@@ -1,0 +1,90 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/persist/backup"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// fromBackup exports from the file of --snapshot. It keeps the rows in a temporary file, and writes
+// them once the checksums of the backup are verified.
+func (o options) fromBackup(ctx context.Context) (exported, error) {
+	scratch, err := files.NewScratch()
+	if err != nil {
+		return exported{}, err
+	}
+	defer scratch.Close()
+	c := &collection{name: o.collection, scratch: scratch.File}
+	if err := o.load(c); err != nil {
+		return exported{}, err
+	}
+	return o.write(ctx, c.source)
+}
+
+// load reads the collection from the file of --snapshot.
+func (o options) load(c *collection) error {
+	var in io.Reader
+	name := "standard input"
+	switch {
+	case o.snapshot == "-" && program.IsTerminal(o.In):
+		return exit.Usagef("--snapshot: standard input is a terminal; redirect it from a backup")
+	case o.snapshot == "-":
+		in = o.Input()
+	default:
+		file, err := os.Open(o.snapshot)
+		if err != nil {
+			return fmt.Errorf("--snapshot: %w", err)
+		}
+		defer file.Close()
+		in, name = file, o.snapshot
+	}
+	o.meter.Step("reading the backup", files.Size(in), progress.Bytes)
+	return c.read(io.TeeReader(in, o.meter), name)
+}
+
+// collection is a machine that restores only the rows of one collection.
+type collection struct {
+	core.StateMachine // nil: sessions call only Restore
+	name              string
+	scratch           *os.File
+
+	source
+	time int64 // the time of the state, in milliseconds
+}
+
+// read reads and verifies a whole backup.
+func (c *collection) read(r io.Reader, path string) error {
+	body, err := backup.NewReader(r, path)
+	if err != nil {
+		return err
+	}
+	meta := body.Meta()
+	c.index, c.time = meta.Snapshot.Index, meta.Snapshot.Time/1e6
+	err = session.Wrap(c).Restore(body)
+	if _, damage := io.Copy(io.Discard, body); damage != nil {
+		return damage
+	}
+	if errors.Is(err, core.ErrCorrupt) {
+		return fmt.Errorf("only the state of a script can be exported, and the machine is %q",
+			cmp.Or(meta.Machine, meta.Plugin))
+	}
+	return err
+}
+
+// Restore implements core.StateMachine.
+func (c *collection) Restore(r io.Reader) (err error) {
+	c.rows, c.count, err = scripting.SnapshotRows(r, c.name, c.time, c.scratch)
+	return err
+}

@@ -1,0 +1,176 @@
+// Package export is the command that writes a collection as JSON lines or CSV.
+//
+// A node sends the rows from one frozen view, and the command writes them as they arrive: see
+// source.go. A file of --snapshot is a whole backup: see backup.go.
+// Package past gives the rows of an earlier moment as a node would send them.
+package export
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
+	"github.com/tidelock-raft/tidelock/cli/internal/input/rowfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment/past"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// options are the options of the command.
+type options struct {
+	connect.Options
+	collection string
+	file       string // -: standard output
+	format     rowfile.Format
+	snapshot   string // a backup to read instead of the cluster
+	past       past.Request
+	meter      *progress.Meter
+}
+
+// New returns the command.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "export", Usage: "write a collection as JSON lines or CSV", ArgsUsage: "COLLECTION [FILE]",
+		Description: "Writes all rows of a collection from a consistent state that includes every\n" +
+			"acknowledged write. Each row is followed by its nested rows. FILE appears only when it\n" +
+			"is complete; without FILE, the rows go to standard output. The command needs permission\n" +
+			"to take a backup.\n\n" + past.Help +
+			"With a pattern, FILE is a directory, which gets a file for each machine that matches.\n\n" +
+			"  raft-client export kv kv.csv\n" +
+			"  raft-client export orders | jq .value.total\n" +
+			"  raft-client export orders today --on-machine 'tenant-*'\n" +
+			"  raft-client export orders earlier.jsonl --before 1207\n" +
+			"  raft-client export kv monday.jsonl --snapshot monday.snap",
+		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{
+			rowfile.FormatFlag("jsonl"),
+			&cli.StringFlag{Name: "snapshot", Usage: "read this backup `FILE` instead of the cluster"},
+			&cli.BoolFlag{Name: "force", Usage: "replace an existing file", DisableDefaultText: true},
+			fleet.ParallelFlag(),
+		}, past.Flags()),
+		Action: func(c *cli.Context) error {
+			file := cmp.Or(c.Args().Get(1), "-")
+			err := export(env, c, file)
+			if err != nil && file == "-" && !program.IsTerminal(env.Out) {
+				// The rows so far would pass for the whole collection.
+				_, _ = io.WriteString(env.Out, rowfile.Incomplete) // the first error is reported
+			}
+			return err
+		},
+	}
+}
+
+func export(env connect.Env, c *cli.Context, file string) error {
+	common, err := connect.Parse(env.TakingPatterns(), c, 1, 2)
+	if err != nil {
+		return err
+	}
+	o := options{
+		Options: common, collection: c.Args().First(), file: file, snapshot: c.String("snapshot"),
+		meter: progress.New(env.Err),
+	}
+	if o.past, err = past.Parse(c, env, common); err != nil {
+		return err
+	}
+	if o.format, err = rowfile.FormatOf(c, o.file); err != nil {
+		return err
+	}
+	if o.format == "" && isOfSpreadsheet(o.file) {
+		return exit.Usagef("export cannot write the format that the name %s suggests; name the "+
+			"file .csv or .jsonl, or set --format", o.file)
+	}
+	parallel, err := fleet.Parallel(c, common, o.past.Parallel(parallelExports))
+	if err != nil {
+		return err
+	}
+	if o.Pattern != "" {
+		return o.all(c.Context, parallel, c.Bool("force"))
+	}
+	if o.file == "-" {
+		return o.print(c.Context)
+	}
+	if err := files.CheckOutput(o.file, o.Out, c.Bool("force")); err != nil {
+		return err
+	}
+	return o.Print(o.run(c.Context))
+}
+
+// isOfSpreadsheet reports whether the name of a file says a format of tables other than CSV.
+func isOfSpreadsheet(file string) bool {
+	extension := strings.ToLower(filepath.Ext(file))
+	return slices.Contains([]string{".tsv", ".tab", ".xls", ".xlsx", ".ods"}, extension)
+}
+
+// exported is the result in JSON.
+type exported struct {
+	File  string     `json:"file"`
+	Rows  int64      `json:"rows"`
+	Index core.Index `json:"index"` // the applied index of the state
+
+	hasBegun bool // something was written, even if the export has failed
+}
+
+// Text implements connect.Result.
+func (e exported) Text(w io.Writer) error {
+	_, err := quote.Fprintf(w, "OK file=%s rows=%d index=%d\n", e.File, e.Rows, e.Index)
+	return err
+}
+
+// print writes the rows, and nothing else, to standard output.
+func (o options) print(ctx context.Context) error {
+	if _, err := o.run(ctx); err != nil {
+		o.Out = o.Err
+		return o.Report(err, 0)
+	}
+	return nil
+}
+
+// write writes the rows of a source to the file or to standard output.
+func (o options) write(ctx context.Context, c source) (_ exported, err error) {
+	result := exported{File: o.file, Index: c.index}
+	write := func(w io.Writer) error {
+		o.meter.Step("exporting", c.count, progress.Rows)
+		return rowfile.Write(w, cmp.Or(o.format, rowfile.JSONLines), c.rows, func() error {
+			result.Rows++
+			o.meter.Add(1)
+			return ctx.Err()
+		})
+	}
+	switch {
+	case o.file != "-":
+		err = files.Replace(o.file, write)
+	case program.IsTerminal(o.Out):
+		o.meter.Clear()
+		o.meter = nil
+		err = write(&terminal{out: o.Out})
+	default:
+		err = write(o.Out)
+	}
+	return result, err
+}
+
+// terminal escapes control characters. It writes whole lines, so that it splits no character.
+type terminal struct {
+	out  io.Writer
+	rest []byte
+}
+
+// Write implements io.Writer.
+func (t *terminal) Write(p []byte) (int, error) {
+	t.rest = append(t.rest, p...)
+	end := bytes.LastIndexByte(t.rest, '\n') + 1
+	_, err := io.WriteString(t.out, quote.Lines(string(t.rest[:end])))
+	t.rest = t.rest[:copy(t.rest, t.rest[end:])]
+	return len(p), err
+}

@@ -1,0 +1,211 @@
+package importer
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"hash/crc64"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/input/rowfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// call is the call for a row.
+type call struct {
+	row  int64 // its number in the file, from zero
+	line int
+	data []byte
+}
+
+// sum returns a checksum of the call and its row number. That of several is the sum of theirs.
+func (c call) sum() uint64 {
+	const odd = 0x9e3779b97f4a7c15 // the product keeps changes of two rows from cancelling out
+	return crc64.Checksum(c.data, crc64.MakeTable(crc64.ECMA)) * (uint64(c.row)*2 + 1) * odd
+}
+
+// queue has the calls that are left to send, in the order of their rows. Its file has for each the
+// row, the line and the length as uvarints, and then the data.
+type queue struct {
+	total int64 // rows of the input
+	left  int64 // calls in the file
+	in    *bufio.Reader
+	head  []call // calls that were read but are not done yet
+}
+
+// prepare reads the whole input, and writes the calls that the checkpoint lacks to scratch.
+func (o options) prepare(
+	ctx context.Context, b *binder, at *checkpoint, scratch *os.File,
+) (*queue, error) {
+	in, err := o.open()
+	if err != nil {
+		return nil, err
+	}
+	defer in.close()
+	if err := b.survey(ctx, o.rowsOf(in, "reading", in.size)); err != nil {
+		return nil, err
+	}
+	again, err := in.again()
+	if err != nil {
+		return nil, err
+	}
+	q, out := new(queue), bufio.NewWriterSize(scratch, 64<<10)
+	var sum uint64
+	rows := o.rowsOf(again, "checking", in.size)
+	err = eachCall(rows, b, func(c call) error {
+		q.total++
+		if at.isDone(c.row) {
+			sum += c.sum()
+			return nil
+		}
+		q.left++
+		record := binary.AppendUvarint(out.AvailableBuffer(), uint64(c.row))
+		record = binary.AppendUvarint(binary.AppendUvarint(record, uint64(c.line)), uint64(len(c.data)))
+		_, err := out.Write(append(record, c.data...))
+		return cmp.Or(err, ctx.Err())
+	})
+	if err = cmp.Or(err, out.Flush()); err != nil {
+		return nil, err
+	}
+	if sum != at.Sum || q.total < at.Next {
+		return nil, o.errChanged()
+	}
+	if rows.IsEmpty() && !o.allowEmpty {
+		return nil, o.errEmpty()
+	}
+	if q.total > 0 {
+		if err := b.columns.checkUsed(rows.Columns()); err != nil {
+			return nil, err
+		}
+	}
+	o.warn(rows, b)
+	q.in = bufio.NewReaderSize(io.NewSectionReader(scratch, 0, 1<<62), 64<<10)
+	return q, nil
+}
+
+// rowsOf returns the rows of a text, and shows the reading as a step.
+func (o options) rowsOf(text io.Reader, step string, size int64) *rowfile.Reader {
+	o.meter.Step(step, size, progress.Bytes)
+	return rowfile.NewReader(io.TeeReader(text, o.meter), rowfile.Config{
+		Format: o.format, Encoding: o.encoding, ValueColumn: o.columns.renamedTo(rowfile.Value),
+	})
+}
+
+// warn prints what may be wrong with a file that was read whole.
+func (o options) warn(rows *rowfile.Reader, b *binder) {
+	o.meter.Clear()
+	if line, word := rows.Detected(); line > 0 {
+		quote.Fprintf(o.Err, "warning: line %d is not UTF-8, so the text is read as Windows-1252, with "+
+			"words such as %q. If that is right, add --encoding %s; otherwise save the text as UTF-8\n",
+			line, word, string(rowfile.Windows1252))
+	}
+	for _, warning := range b.warnings {
+		quote.Fprintf(o.Err, "warning: %s\n", warning)
+	}
+	if line, label := rows.Summary(); line > 0 {
+		quote.Fprintf(o.Err, "warning: the last row, %q on line %d, looks like a summary, and is "+
+			"imported like the others; remove it if it is not data\n", label, line)
+	}
+}
+
+func (o options) errEmpty() error {
+	name := o.file
+	if name == "-" {
+		name = "standard input"
+	}
+	return &core.Failure{Code: "empty_input", Message: name + " is empty or blank, so nothing was " +
+		"imported; if that is expected, as from an empty collection, add --allow-empty"}
+}
+
+func (o options) errChanged() error {
+	return exit.Usagef("the rows already sent differ from those that %s and the flags now produce; "+
+		"correct refused rows in place, and keep all earlier ones. To begin again, remove %s",
+		o.file, o.checkpoint)
+}
+
+// eachCall passes the call of each row to do. Its data is valid until do returns.
+func eachCall(rows *rowfile.Reader, b *binder, do func(call) error) error {
+	for c := (call{}); ; c.row++ {
+		row, err := rows.Next()
+		if err == io.EOF && c.row == 0 {
+			return checkHeader(rows, b)
+		} else if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		c.line = row.Line
+		if c.data, err = b.appendCall(c.data[:0], row); err != nil {
+			return &rowfile.LineError{Line: row.Line, Err: err}
+		}
+		if err := do(c); err != nil {
+			return err
+		}
+	}
+}
+
+// checkHeader checks the columns of a file without rows, whose only row may have been taken for its
+// header.
+func checkHeader(rows *rowfile.Reader, b *binder) error {
+	var fields []rowfile.Field
+	for _, name := range rows.Columns() {
+		fields = append(fields, rowfile.Field{Name: name})
+	}
+	mayHaveRecords := slices.Contains(rows.Columns(), rowfile.Value) &&
+		!slices.ContainsFunc(fields, func(f rowfile.Field) bool { return !rowfile.IsExported(f.Name) })
+	if len(fields) == 0 || len(b.byMap) > 0 || mayHaveRecords {
+		return nil
+	}
+	c, err := b.choose(&rowfile.Row{Fields: fields})
+	if err == nil {
+		err = b.bind(c)
+	}
+	if err != nil {
+		return &rowfile.LineError{Line: 1, Err: err}
+	}
+	return nil
+}
+
+// peek returns the first calls: at most n, and beyond the first no more than maxBytes.
+func (q *queue) peek(n, maxBytes int) ([]call, error) {
+	for i, size := 0, 0; ; i++ {
+		if i == n || i == len(q.head) && q.left == 0 {
+			return q.head[:i], nil
+		}
+		if i == len(q.head) {
+			if err := q.read(); err != nil {
+				return nil, fmt.Errorf("read temporary file: %w", err)
+			}
+		}
+		if size += len(q.head[i].data) + itemBytes; size > maxBytes && i > 0 {
+			return q.head[:i], nil
+		}
+	}
+}
+
+// itemBytes bounds what a batch adds to a call.
+const itemBytes = 6
+
+func (q *queue) read() error {
+	var numbers [3]uint64
+	for i := range numbers {
+		var err error
+		if numbers[i], err = binary.ReadUvarint(q.in); err != nil {
+			return err
+		}
+	}
+	c := call{int64(numbers[0]), int(numbers[1]), make([]byte, min(numbers[2], maxCall))}
+	q.head, q.left = append(q.head, c), q.left-1
+	_, err := io.ReadFull(q.in, c.data)
+	return err
+}
+
+// drop removes the first n calls.
+func (q *queue) drop(n int) { q.head = slices.Delete(q.head, 0, n) }

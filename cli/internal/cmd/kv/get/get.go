@@ -1,0 +1,131 @@
+// Package get is the command that reads a key of the default machine.
+package get
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/keyvalue"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Options are the options of get.
+type Options struct {
+	connect.Options
+	Key string
+}
+
+// New returns the command.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "get", Usage: "print the value of a key", ArgsUsage: "KEY",
+		Description: "Prints the value of a key. If there is no such key, it prints (nil), or null\n" +
+			"with --output json, and the exit code is still 0. With --prefix, it prints the key, a\n" +
+			"tab and the value for each matching key. With --prefix or --details, the JSON has the\n" +
+			"fields key, value, revision and ttl_ms. With --raw, a missing key is an error, and\n" +
+			"errors go to standard error.\n\n" +
+			"  raft-client get x\n" +
+			"  raft-client get logo --raw > logo.png\n" +
+			"  raft-client get x --details\n" +
+			"  raft-client get --prefix app/\n" +
+			"  raft-client get x --read stale --target 3   # from the state of node 3",
+		Flags: append(connect.QueryFlags(), &cli.BoolFlag{
+			Name: "prefix", Usage: "print all keys that begin with KEY",
+		}, &cli.BoolFlag{
+			Name: "details", Usage: "also print the revision and the remaining time to live",
+		}, &cli.BoolFlag{
+			Name: "raw", Usage: "print only the bytes of the value, without a newline",
+		}),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
+			o := Options{common, c.Args().First()}
+			if c.Bool("raw") {
+				return o.raw(c)
+			}
+			if !c.Bool("prefix") && !c.Bool("details") {
+				return o.Run(c.Context, connect.Query("get", o.Key))
+			}
+			return entries{o, c.Bool("prefix"), c.Bool("details")}.run(c.Context)
+		}),
+	}
+}
+
+// raw is get with --raw. It does not report errors as JSON, which would be taken for the value.
+func (o Options) raw(c *cli.Context) error {
+	if c.Bool("prefix") || c.Bool("details") || o.Applied && program.Said(c, "applied") ||
+		o.JSON && program.Said(c, "output") {
+		return exit.Usagef("--raw excludes --prefix, --details, --applied and --output json")
+	}
+	s, err := o.Open()
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	value, _, err := keyvalue.Session{Session: s}.Do(c.Context, connect.Query("get", o.Key))
+	if err != nil {
+		return err
+	}
+	if value == nil {
+		return fmt.Errorf("there is no key %.200q", o.Key)
+	}
+	_, err = io.WriteString(o.Out, program.Data(o.Out, connect.Text(value)))
+	return err
+}
+
+// entries is get with --prefix or --details.
+type entries struct {
+	Options
+	isPrefix, hasDetails bool
+}
+
+func (e entries) run(ctx context.Context) error {
+	return keyvalue.With(e.Options.Options, func(s keyvalue.Session) error {
+		out := keyvalue.NewOutput(e.Out)
+		print := func(entry any, index core.Index) error { return e.print(out, entry, index) }
+		if e.isPrefix {
+			return cmp.Or(s.Each(ctx, "list", "entries", e.Key, print), out.Flush())
+		}
+		entry, reply, err := s.Do(ctx, connect.Query("entry", e.Key))
+		if err != nil {
+			return err
+		}
+		return cmp.Or(print(entry, reply.Index), out.Flush())
+	})
+}
+
+// print prints a result of the query entry.
+func (e entries) print(w io.Writer, entry any, index core.Index) error {
+	fields, ok := entry.(map[string]any)
+	switch {
+	case entry == nil:
+		return connect.PrintValue(w, e.JSON, nil)
+	case !ok:
+		return keyvalue.Unexpected("entry", entry)
+	case e.JSON:
+		if e.Applied {
+			fields["index"] = int64(index)
+		}
+		return connect.PrintValue(w, true, fields)
+	}
+	line := connect.Text(fields["value"])
+	if e.isPrefix {
+		line = connect.Text(fields["key"]) + "\t" + line
+	}
+	if e.hasDetails {
+		line += " revision=" + connect.Text(fields["revision"])
+		if ttl, err := time.ParseDuration(connect.Text(fields["ttl_ms"]) + "ms"); err == nil {
+			line += " ttl=" + ttl.String()
+		}
+	}
+	if e.Applied {
+		line += fmt.Sprint(" index=", index)
+	}
+	return connect.PrintValue(w, false, line)
+}

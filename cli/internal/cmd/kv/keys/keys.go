@@ -1,0 +1,47 @@
+// Package keys is the command that lists the keys of the default machine.
+package keys
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/keyvalue"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/core"
+)
+
+// Options are the options of keys.
+type Options struct {
+	connect.Options
+	Prefix string
+}
+
+// New returns the command.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "keys", Usage: "list the keys, or those with a prefix", ArgsUsage: "[PREFIX]",
+		Description: "Prints one key per line, in order. Keys are read in pages, so their number is\n" +
+			"not limited. A key that exists throughout is printed exactly once.\n\n" +
+			"  raft-client keys\n" +
+			"  raft-client keys app/ --output json",
+		Flags: slices.DeleteFunc(connect.QueryFlags(), func(f cli.Flag) bool {
+			return f.Names()[0] == "applied"
+		}),
+		Action: connect.Action(env, 0, 1, func(c *cli.Context, common connect.Options) error {
+			return run(c.Context, Options{common, c.Args().First()})
+		}),
+	}
+}
+
+func run(ctx context.Context, o Options) error {
+	return keyvalue.With(o.Options, func(s keyvalue.Session) error {
+		out := keyvalue.NewOutput(o.Out)
+		err := s.Each(ctx, "list_keys", "keys", o.Prefix, func(key any, _ core.Index) error {
+			return connect.PrintValue(out, o.JSON, key)
+		})
+		return cmp.Or(err, out.Flush())
+	})
+}

@@ -1,0 +1,220 @@
+package log
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/call/calltext"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script/eval"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/machineplugin"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment/source"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// chooseSpan returns the span with the newest snapshot whose entries reach an index, up to there.
+func chooseSpan(o Options, log *source.Log, to core.Index) (moment.Span, error) {
+	if last := moment.Last(log.Spans); to > last {
+		return moment.Span{}, exit.Usagef("--to %d: the log ends at %d", to, last)
+	}
+	if s, ok := spanOf(log.Spans, to, to); ok {
+		return s, nil
+	}
+	if len(log.Spans) == 1 {
+		return moment.Span{}, exit.Usagef("--to %d: the log begins at %d, and its snapshot is at %d%s",
+			to, log.First(), log.Spans[0].Meta.Snapshot.Index, o.again.inArchive(log))
+	}
+	return moment.Span{}, exit.Usagef("--to %d: the log retains the states after the entries %s%s",
+		to, listIntervals(intervalsOf(log.Spans, 0)), o.again.inArchive(log))
+}
+
+// spanOf returns the span with the newest snapshot up to base whose entries reach to, up to there.
+func spanOf(spans []moment.Span, base, to core.Index) (newest moment.Span, ok bool) {
+	for _, s := range spans {
+		i := s.Meta.Snapshot.Index
+		if i <= base && to <= s.Last && (!ok || i >= newest.Meta.Snapshot.Index) {
+			newest, ok = s, true
+		}
+	}
+	newest.Last = to
+	return newest, ok
+}
+
+// replaying returns the options for a replay.
+func (o Options) replaying() moment.Options {
+	options := func(string) map[string]string { return o.Machine.Options }
+	plugin := machineplugin.Choice{Name: o.Machine.Name, Options: options}
+	return moment.Options{Machine: plugin, Warnings: o.Err, MaySwap: true}
+}
+
+// played is the result of replay in JSON.
+type played struct {
+	Index       core.Index             `json:"index"`
+	Committed   bool                   `json:"committed"` // known to be committed
+	Machine     string                 `json:"machine"`
+	Digest      uint64                 `json:"digest,string"`
+	Sessions    int                    `json:"sessions"`
+	Collections []scripting.Collection `json:"collections,omitempty"`
+	LostKeys    []scripting.LostKeys   `json:"lost_keys,omitempty"`
+	Missing     string                 `json:"missing,omitempty"` // with --salvage
+}
+
+// replayed is the state that replay prints.
+type replayed struct {
+	*moment.Replay
+	lost []scripting.LostKeys
+}
+
+func replay(ctx context.Context, o Options, log *source.Log) error {
+	if err := checkSave(o); err != nil {
+		return err
+	}
+	lua, err := eval.Source(o.Options, o.eval)
+	if err != nil {
+		return err
+	}
+	to, last := log.Committed, moment.Last(log.Spans)
+	if o.toEnd || o.salvage {
+		to = last
+	}
+	span, err := chooseSpan(o, log, cmp.Or(o.To, to))
+	if err != nil {
+		return err
+	}
+	spans, missing := log.Spans, ""
+	if o.salvage {
+		span, missing = log.Intact(span)
+		spans = []moment.Span{span}
+	}
+	p, err := o.replayAndSave(ctx, spans, span)
+	if err != nil {
+		return err
+	}
+	defer p.Close() // nothing of it lasts
+	if missing != "" {
+		quote.Fprintf(o.Err, "warning: the state lacks %s\n", missing)
+	}
+	o.warnOfLeftOut(span.Last, last)
+	if o.Query != "" {
+		return p.ask(o)
+	}
+	if o.eval != "" {
+		return eval.RunOn(p.Player, o.Options, lua)
+	}
+	isCommitted := span.Last <= log.Committed
+	return p.print(o, played{Index: span.Last, Committed: isCommitted, Missing: missing})
+}
+
+// replayAndSave returns the state at the end of a span, which is a part of spans, and carries out
+// --save.
+func (o Options) replayAndSave(
+	ctx context.Context, spans []moment.Span, span moment.Span,
+) (_ *replayed, err error) {
+	p := new(replayed)
+	if p.Replay, err = moment.Open(ctx, spans, span.Base(), o.replaying()); err != nil {
+		return nil, err
+	}
+	if lua, ok := p.Inner().(*scripting.Machine); ok {
+		lua.OnLostKeys(func(l scripting.LostKeys) { p.lost = append(p.lost, l) })
+	}
+	if err = p.PlayTo(span.Last, p.Play); err == nil && o.save != "" {
+		if err = p.save(o, span.Meta); err != nil {
+			err = fmt.Errorf("save the state: %w", err)
+		}
+	}
+	if err == nil && p.At.Index == span.Last {
+		return p, nil
+	}
+	_ = p.Close() // nothing of it lasts
+	if err != nil {
+		return nil, err
+	}
+	o.save = "" // the verification has gone on to a later digest
+	return o.replayAndSave(ctx, spans, span)
+}
+
+// print completes r with what the state says, and prints it.
+func (p *replayed) print(o Options, r played) error {
+	r.Digest, r.Sessions, r.LostKeys = p.Digest(), p.Len(), p.lost
+	if named, ok := p.Inner().(fmt.Stringer); ok {
+		r.Machine = named.String()
+	}
+	if lua, ok := p.Inner().(*scripting.Machine); ok {
+		r.Collections = lua.Collections()
+	}
+	if o.JSON {
+		return connect.PrintJSON(o.Out, r)
+	}
+	quote.Fprintf(o.Out, "index=%d committed=%s machine=%q digest=%d sessions=%d\n", r.Index,
+		known(r.Committed), r.Machine, r.Digest, r.Sessions)
+	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
+	for _, c := range r.Collections {
+		quote.Fprintf(table, "  %s\titems=%d\tbytes=%d\n", c.Name, c.Items, c.Bytes)
+	}
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	return printLostKeys(o.Out, p.lost)
+}
+
+// warnOfLeftOut counts the entries after the last one that was known to be committed.
+func (o Options) warnOfLeftOut(to, last core.Index) {
+	// A program may compare both streams of a replay that saves nothing.
+	isRead := o.save != "" || program.IsTerminal(o.Err)
+	if skipped := last - to; skipped > 0 && isRead && o.To == 0 && !o.salvage {
+		fmt.Fprintf(o.Err, "warning: entries after %d are left out, since the log does not show that "+
+			"they were committed: %d. They may be acknowledged writes; --to-end includes them\n", to,
+			skipped)
+	}
+}
+
+// printLostKeys prints a line for each table that has lost keys.
+func printLostKeys(w io.Writer, lost []scripting.LostKeys) error {
+	for _, l := range lost {
+		into := strings.TrimSpace(l.Into + " " + l.Collection + " " + l.Key)
+		if _, err := quote.Fprintf(w, "lost keys: index=%d %s, %s: %s\n", l.Index, l.Place, into,
+			strings.Join(l.Fields, " ")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ask runs the query and prints its result.
+func (p *replayed) ask(o Options) error {
+	return calltext.Try(o.Err, connect.Query(o.Query), o.Args, p.description,
+		func(c connect.Call) error { return p.query(o, c) })
+}
+
+func (p *replayed) description() (d core.Description, _ error) {
+	if m, ok := p.Inner().(core.Describer); ok {
+		d = m.Describe()
+	}
+	return d, nil
+}
+
+func (p *replayed) query(o Options, c connect.Call) error {
+	d, _ := p.description() // a machine without one gets the plain form
+	request, err := scripting.EncodeCallIn(d.Language, c.Name, c.Args...)
+	if err != nil {
+		return exit.Mark(err, exit.ErrUsage)
+	}
+	r := p.Query(request)
+	if r.Failure != nil {
+		return r.Failure
+	}
+	value, err := scripting.DecodeValue(r.Value)
+	if err != nil {
+		return fmt.Errorf("decode the result: %w", err)
+	}
+	return connect.PrintValue(o.Out, o.JSON, value)
+}

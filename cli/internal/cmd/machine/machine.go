@@ -1,0 +1,286 @@
+// Package machine is the group of commands that create, change and drop the machines of a cluster.
+// Other commands choose a machine with --on-machine; package moves changes their placement.
+package machine
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/input/scriptfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+// defaultWait bounds the wait for a creation or a drop.
+const defaultWait = time.Minute
+
+// New returns the group.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "machine", Usage: "create, change and drop the machines of a cluster",
+		Description: "A cluster starts with one machine, named default. Each additional machine has\n" +
+			"its own script, state and log, on some of the nodes. Other commands choose it with\n" +
+			"--on-machine.\n\n" +
+			"  raft-client machine create shop --script shop.lua\n" +
+			"  raft-client call restock apple 5 --on-machine shop\n" +
+			"  raft-client machine list",
+		Subcommands: []*cli.Command{
+			newCreate(env), newList(env), newDescribe(env),
+			takingPatterns(newSet(env)), newDrop(env), newRestore(env),
+		},
+	}
+}
+
+func newCreate(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "create", Usage: "create a machine", ArgsUsage: "NAME",
+		Description: "Places the replicas of a new machine, installs its script, and waits until it\n" +
+			"accepts clients. A name consists of lower-case letters, digits, - and _, and begins\n" +
+			"with a letter.\n\n" +
+			"With --like, it gets the running script of another machine, and by default its size\n" +
+			"limit and number of replicas, but none of its data. That command can be repeated.\n\n" +
+			"  raft-client machine create tenant-7 --like tenant-template\n" +
+			"  raft-client machine create shop --script shop.lua\n" +
+			"  raft-client machine create locks --script kv --replicas 5 --max-size 1GiB",
+		Flags: append(connect.DirectoryFlags(defaultWait), replicasFlag(), &cli.StringFlag{
+			Name: "script", Usage: "Lua `FILE` of the machine, or kv or redis",
+		}, &cli.StringFlag{
+			Name: "like", Usage: "in place of --script, copy the script of the machine `TEMPLATE`",
+		}, maxSizeFlag("none")),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
+			m, err := parseNew(c)
+			if err == nil && c.IsSet("max-size") {
+				m.MaxSize, err = parseMaxSize(c)
+			}
+			if err == nil && c.IsSet("like") {
+				return createLike(c, o, m)
+			}
+			var hasServices bool
+			if err == nil {
+				hasServices, err = readScript(&m, c.String("script"), o.Err)
+			}
+			if err != nil {
+				return err
+			}
+			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+				g, err := to.CreateMachine(ctx, m)
+				if err != nil {
+					return nil, err
+				}
+				if !hasServices { // spares the survey of all replicas
+					return created{g.Name, g.Replicas}, nil
+				}
+				return createdOf(ctx, o, to, g), nil
+			})
+		}),
+	}
+}
+
+// createLike creates a machine with the script of the template m.Like, unless it exists.
+func createLike(c *cli.Context, o connect.Options, m client.NewMachine) error {
+	switch {
+	case c.IsSet("script"):
+		return exit.Usagef("create takes --script or --like, not both")
+	case c.IsSet("max-size") && m.MaxSize == 0:
+		return exit.Usagef("with --like, --max-size must be positive; machine set removes a limit")
+	}
+	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+		g, isCreated, err := to.ProvisionMachine(ctx, m)
+		if err != nil {
+			return nil, err
+		}
+		return provisioned{g.Name, g.Replicas, isCreated}, nil
+	})
+}
+
+// provisioned is the result of create --like in JSON.
+type provisioned struct {
+	Machine  string        `json:"machine"`
+	Replicas []core.NodeID `json:"replicas"`
+	Created  bool          `json:"created"` // false: it existed
+}
+
+// Text implements connect.Result.
+func (r provisioned) Text(w io.Writer) error {
+	_, err := quote.Fprintf(w, "OK machine=%s replicas=%s created=%t\n", r.Machine, joined(r.Replicas),
+		r.Created)
+	return err
+}
+
+func replicasFlag() cli.Flag {
+	return &cli.IntFlag{
+		Name: "replicas", DefaultText: "3, or 1 with fewer nodes", Usage: "odd `NUMBER` of replicas",
+	}
+}
+
+// parseNew reads the name, the template and the number of replicas of a new machine.
+func parseNew(c *cli.Context) (client.NewMachine, error) {
+	m := client.NewMachine{Name: c.Args().First(), Replicas: c.Int("replicas")}
+	if err := directory.CheckName(m.Name); err != nil {
+		return m, exit.Usagef("%s: %w", c.Command.Name, err)
+	}
+	if m.Like = c.String("like"); c.IsSet("like") && m.Like != core.DefaultMachine {
+		if err := directory.CheckName(m.Like); err != nil {
+			return m, exit.Usagef("--like: %w", err)
+		}
+	}
+	if m.Like == m.Name {
+		return m, exit.Usagef("--like must name another machine than %s", m.Name)
+	}
+	return m, checkReplicas(c)
+}
+
+func checkReplicas(c *cli.Context) error {
+	if n := c.Int("replicas"); c.IsSet("replicas") && (n%2 != 1 || n > directory.MaxReplicas) {
+		return exit.Usagef("--replicas must be odd and from 1 to %d, got %d", directory.MaxReplicas, n)
+	}
+	return nil
+}
+
+// readScript reads the script of a new machine, and checks that it loads.
+func readScript(
+	m *client.NewMachine, path string, warnings io.Writer,
+) (hasServices bool, _ error) {
+	if path == "" {
+		return false, exit.Usagef("create needs --script: a Lua file, kv or redis; or --like")
+	}
+	src, err := scriptfile.Read(io.Discard, path)
+	if err != nil {
+		return false, err
+	}
+	loaded, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
+	if err != nil {
+		return false, exit.Mark(err, exit.ErrRefused)
+	}
+	scriptfile.Warn(warnings, src, scripting.NewestLanguage)
+	m.Script, m.File = src.Text, src.Name
+	outbox, _ := loaded.Outbox()
+	return len(outbox.Services) > 0, loaded.Close()
+}
+
+// created is the result of create and restore in JSON.
+type created struct {
+	Machine  string        `json:"machine"`
+	Replicas []core.NodeID `json:"replicas"`
+}
+
+// createdOf returns the result for a new machine, and warns if its nodes lack its services.
+func createdOf(
+	ctx context.Context, o connect.Options, c *client.Client, g *directory.Group,
+) created {
+	return createdAll(ctx, o, c, []*directory.Group{g})[0]
+}
+
+// createdAll is createdOf for several machines, with one survey of the replicas.
+func createdAll(
+	ctx context.Context, o connect.Options, c *client.Client, groups []*directory.Group,
+) []created {
+	var placed []directory.Move
+	all := []created{}
+	for _, g := range groups {
+		for _, id := range g.Replicas {
+			placed = append(placed, directory.Move{Group: g.ID, To: id})
+		}
+		all = append(all, created{g.Name, g.Replicas})
+	}
+	o.WarnOfServices(ctx, c, placed)
+	return all
+}
+
+// Text implements connect.Result.
+func (r created) Text(w io.Writer) error {
+	_, err := quote.Fprintf(w, "OK machine=%s replicas=%s\n", r.Machine, joined(r.Replicas))
+	return err
+}
+
+func newDrop(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "drop", Usage: "delete a machine with its data", ArgsUsage: "NAME",
+		Description: "Deletes a machine on all nodes. This cannot be undone; its backups are kept.\n" +
+			"The command waits until a majority of the replicas is deleted. Nodes that are down delete\n" +
+			"theirs when they return. It refuses a machine that a restored cluster still lacks;\n" +
+			"--unrestored gives up such a machine.\n\n" +
+			"  raft-client machine drop shop --confirm shop",
+		Flags: append(connect.DirectoryFlags(defaultWait), &cli.StringFlag{
+			Name:  "confirm",
+			Usage: "repeat the `NAME` of the machine to confirm; required",
+		}, &cli.BoolFlag{
+			Name: "unrestored", DisableDefaultText: true,
+			Usage: "stop waiting for the restore of the machine, and free its name",
+		}),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
+			name := c.Args().First()
+			if name == core.DefaultMachine {
+				return exit.Usagef("the machine %s cannot be dropped", name)
+			}
+			if err := directory.CheckName(name); err != nil {
+				return exit.Usagef("drop: %w", err)
+			}
+			if c.String("confirm") != name {
+				return exit.Usagef("drop deletes all data of machine %s; add --confirm %[1]s", name)
+			}
+			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+				var err error
+				began := time.Now()
+				if c.Bool("unrestored") {
+					err = to.GiveUpMachine(ctx, name)
+				} else {
+					err = drop(ctx, o.Err, to, name)
+				}
+				if err != nil {
+					return nil, err
+				}
+				reportBackups(ctx, o.Err, to, name, began)
+				warnOfGrants(ctx, o, name)
+				return dropped{name}, nil
+			})
+		}),
+	}
+}
+
+// grantsWait bounds the request for the users after a drop.
+const grantsWait = 2 * time.Second
+
+// warnOfGrants names the grants for exactly one name, which would open the next machine that gets
+// it. Whoever may not list the users could not revoke them either, and gets no warning.
+func warnOfGrants(ctx context.Context, o connect.Options, name string) {
+	ctx, cancel := context.WithTimeout(ctx, grantsWait)
+	defer cancel()
+	var users []access.Summary
+	_, _ = o.Access(ctx, access.Request{Users: true}, &users)
+	for _, u := range users {
+		for _, g := range u.Grants {
+			if g.Machine == name {
+				quote.Fprintf(o.Err, "warning: %s keeps the role %v, also for a later machine of that name; "+
+					"end it with raft-client role revoke\n", u.Name, g)
+			}
+		}
+	}
+}
+
+// dropped is the result of drop in JSON.
+type dropped struct {
+	Dropped string `json:"dropped"`
+}
+
+// Text implements connect.Result.
+func (r dropped) Text(w io.Writer) error {
+	_, err := fmt.Fprintf(w, "OK dropped=%s\n", r.Dropped)
+	return err
+}
+
+// joined formats nodes as 1,2,3.
+func joined(nodes []core.NodeID) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(nodes), "[]"), " ", ",")
+}

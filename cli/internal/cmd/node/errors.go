@@ -1,0 +1,77 @@
+package node
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// flagError is an error of the configuration whose text names flags.
+type flagError struct {
+	error
+	text string
+}
+
+func (e *flagError) Error() string { return e.text }
+func (e *flagError) Unwrap() error { return e.error }
+
+// ExitError marks an error of package server with its exit code. An error of the configuration then
+// names flags, not fields.
+func ExitError(err error) error {
+	var invalid *server.ConfigError
+	if errors.As(err, &invalid) {
+		text := strings.Replace(err.Error(), invalid.Error(), invalid.Text(flagOf), 1)
+		return exit.Mark(&flagError{err, text}, exit.ErrUsage)
+	}
+	var script *scripting.ScriptError
+	if errors.As(err, &script) || errors.Is(err, scripting.ErrLanguage) ||
+		errors.Is(err, scripting.ErrLibrary) || errors.Is(err, core.ErrLacksCommand) {
+		return exit.Mark(err, exit.ErrRefused)
+	}
+	return err
+}
+
+// restartable gives exit.Failed to the error of a node with data that lacks a file, such as a
+// certificate. The file may be mounted late, and systemd does not restart a node after exit.Usage.
+func restartable(err error, c server.Config) error {
+	if exit.Of(err) == exit.Usage && errors.Is(err, fs.ErrNotExist) && hasData(c) {
+		return exit.WithCode(err, exit.Failed)
+	}
+	return err
+}
+
+// hasData reports whether a node has a data directory. Without an id, that may be in its data path.
+func hasData(c server.Config) bool {
+	c, _ = c.Complete() // it sets Dir before it reads any file
+	has := func(pattern string) bool {
+		found, _ := fs.Glob(os.DirFS(c.Dir), pattern) // the patterns are valid
+		return len(found) > 0
+	}
+	return has(nodedir.IdentityName) || c.ID == 0 && has("node*/"+nodedir.IdentityName)
+}
+
+// flagNames are the flags of the fields that errors name.
+var flagNames = map[server.Field]string{
+	"ID": "id", "Peers": "peers", "Peers.API": "peer-apis", "Join": "join", "Cluster": "cluster",
+	"Bind": "bind", "Dir": "data", "BasePort": "base-port", "Listen": "listen",
+	"Advertise": "advertise", "Zone": "zone",
+	"APIListen": "api-listen", "APIConnections": "api-connections", "Transports": "transport",
+	"Store": "store", "Tick": "tick", "Heartbeat": "heartbeat", "Election": "election",
+	"Priority": "priority", "ClockDrift": "clock-drift", "SnapshotEntries": "snapshot-entries",
+	"SnapshotBytes": "snapshot-bytes", "Backup": "backup", "Machine": "machine",
+	"DiskReserve": "disk-reserve", "RetainBytes": "history-bytes", "CheckFiles": "check-files",
+	"PeerTLS.Cert": "transport.tls.cert", "PeerTLS.Key": "transport.tls.key",
+	"PeerTLS.CA": "transport.tls.ca", "PeerTLS.Mode": "transport.tls.mode",
+	"Discovery.Names": "discover", "Discovery.Listen": "discover-listen", "Insecure": "insecure",
+	"Discovery.Learner": "learner", "Discovery.ReplaceAfter": "replace-after",
+	"Routes.Listen": "routes.listen",
+}
+
+func flagOf(f server.Field) string { return "--" + flagNames[f] }

@@ -1,0 +1,45 @@
+package node
+
+import (
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+)
+
+// issuerKeys are the keys of the sections [issuer.NAME].
+var issuerKeys = []string{
+	"issuer.*.url", "issuer.*.audience", "issuer.*.claims", "issuer.*.keys_url", "issuer.*.ca_file",
+	"issuer.*.accept_client_id",
+}
+
+// issuers returns the issuers of the file.
+func (s *settings) issuers() (all map[string]server.Issuer, err error) {
+	for _, setting := range s.file.Named {
+		if setting.Kind != "issuer" {
+			continue
+		}
+		if all == nil {
+			all = map[string]server.Issuer{}
+		}
+		c := all[setting.Section]
+		switch setting.Name {
+		case "claims":
+			c.Claims = strings.FieldsFunc(setting.Value,
+				func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+		case "accept_client_id":
+			if c.AcceptClientID, err = strconv.ParseBool(setting.Value); err != nil {
+				return nil, exit.Usagef("%s: accept_client_id must be true or false, got %q",
+					s.at(setting.Line), setting.Value)
+			}
+		default:
+			*map[string]*string{
+				"url": &c.URL, "audience": &c.Audience, "keys_url": &c.KeysURL, "ca_file": &c.CAFile,
+			}[setting.Name] = setting.Value
+		}
+		all[setting.Section] = c
+	}
+	return all, nil
+}

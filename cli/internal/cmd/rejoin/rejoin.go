@@ -1,0 +1,122 @@
+// Package rejoin is the command that prepares a stopped node with incomplete data to join its
+// cluster again.
+package rejoin
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/config/pluginflags"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// Options are the options of the command.
+type Options struct {
+	program.Streams
+	Dir  string
+	JSON bool
+}
+
+// New returns the command.
+func New(s program.Streams) *cli.Command {
+	return &cli.Command{
+		Name: "rejoin", Usage: "prepare a node with incomplete data to rejoin its cluster",
+		ArgsUsage: "DIR",
+		Description: "A node does not start if its log lacks entries that it has acknowledged, or\n" +
+			"if its data directory was replaced by an older copy. Restore the newest copy. If that\n" +
+			"is lost, run this command on the stopped node, and then start the node as before.\n\n" +
+			"The command gives the data directory a new disk id. The cluster then ignores the earlier\n" +
+			"votes and acknowledgements of the node, and the other nodes send it the missing entries.\n" +
+			"Nothing is deleted. If the node is the only voter, use tidelock recover instead.\n\n" +
+			"  tidelock rejoin /var/lib/tidelock/node3\n" +
+			"  raft-node --config /etc/tidelock/tidelock.ini",
+		Flags: append([]cli.Flag{program.OutputFlag()}, pluginflags.OfStores()...),
+		Action: func(c *cli.Context) error {
+			json, err := program.WantsJSON(c)
+			switch {
+			case err != nil:
+				return err
+			case c.NArg() != 1:
+				return exit.Usagef("rejoin: %d arguments given, want DIR", c.NArg())
+			}
+			return run(Options{s, c.Args().First(), json}, pluginflags.Stores(c, s.Err))
+		},
+	}
+}
+
+// outcome is the result in JSON.
+type outcome struct {
+	Node  string      `json:"node"`
+	Data  string      `json:"data"`
+	Disk  core.DiskID `json:"disk"`
+	Index core.Index  `json:"index"` // the newest entry that was kept
+	Term  core.Term   `json:"term"`
+	Aside []string    `json:"aside,omitempty"`
+
+	Kept    []string `json:"machines_kept,omitempty"`    // other machines that keep their logs
+	Emptied []string `json:"machines_emptied,omitempty"` // other machines that begin empty
+
+	Shortened []string `json:"machines_shortened,omitempty"` // those whose logs end at the damage
+	Alone     []string `json:"machines_alone,omitempty"`     // those that have no other voter
+}
+
+func run(o Options, stores datadir.Stores) error {
+	r, err := datadir.Rejoin(o.Dir, stores)
+	if err != nil {
+		return err
+	}
+	if o.JSON {
+		return connect.PrintJSON(o.Out, outcome{
+			exit.Node(r.Node), o.Dir, r.Disk, r.Last.Index, r.Last.Term, r.Aside, r.Kept, r.Emptied,
+			r.Shortened, r.Alone,
+		})
+	}
+	kept := fmt.Sprintf("its log is kept up to %v", r.Last)
+	switch {
+	case len(r.Aside) > 0 && r.Last.Index > 0:
+		kept += ", and a copy of the store is " + r.Aside[0]
+	case len(r.Aside) > 0:
+		kept = "its former contents are now in " + strings.Join(r.Aside, " and ")
+	case r.Last.Index == 0:
+		kept = "it holds nothing"
+	}
+	_, err = quote.Fprintf(o.Out, "OK node=%d disk=%v: %s. Start the node as before\n", r.Node, r.Disk,
+		kept)
+	return errors.Join(err, printMachines(o.Out, o.Dir, r))
+}
+
+// printMachines says what becomes of the replicas of other machines.
+func printMachines(w io.Writer, dir string, r datadir.Rejoined) error {
+	var b strings.Builder
+	if len(r.Kept) > 0 {
+		quote.Fprintf(&b, "its replicas of %s keep their logs\n", datadir.Some(r.Kept))
+	}
+	if len(r.Shortened) > 0 {
+		quote.Fprintf(&b, "its replicas of %s keep their logs up to the damage, and may lack later "+
+			"writes\n", datadir.Some(r.Shortened))
+	}
+	if len(r.Emptied) > 0 {
+		quote.Fprintf(&b, "its replicas of %s cannot be read, and begin empty\n", datadir.Some(r.Emptied))
+	}
+	if b.Len() > 0 {
+		b.WriteString("each votes again once it has caught up. For a machine that has no majority " +
+			"without it: raft-client cluster recover --on-machine NAME --plan\n")
+	}
+	if len(r.Alone) > 0 {
+		quote.Fprintf(&b, "warning: only this node may have the last writes to %s. If the cluster has "+
+			"changed the replicas of such a machine since this copy was made, the next start deletes "+
+			"those writes. Save each first: tidelock log replay %s --on-machine NAME --to-end --save "+
+			"FILE\n", datadir.Some(r.Alone), quote.Path(dir))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}

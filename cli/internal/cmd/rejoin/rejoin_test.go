@@ -1,0 +1,42 @@
+package rejoin
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
+)
+
+// TestUsage checks that rejoin requires exactly one data directory.
+func TestUsage(t *testing.T) {
+	for words, want := range map[string]string{
+		"":             "0 arguments given, want DIR",
+		"a b":          "2 arguments given, want DIR",
+		t.TempDir():    "is not the data directory of a node",
+		"--output x a": "--output",
+	} {
+		var out strings.Builder
+		s := program.Streams{Out: &out, Err: &out}
+		root := &cli.Command{Name: "prog", Subcommands: []*cli.Command{New(s)}}
+		line := append([]string{"prog", "rejoin"}, strings.Fields(words)...)
+		code := program.Run(context.Background(), s, root, line)
+		if code != exit.Usage || !strings.Contains(out.String(), want) {
+			t.Errorf("%q: got code %d, %s", words, code, out.String())
+		}
+	}
+}
+
+func TestOnlyReplicaIsToBeSavedBeforeTheStart(t *testing.T) {
+	var out strings.Builder
+	shop := []string{"shop"}
+	err := printMachines(&out, "d", datadir.Rejoined{Kept: shop, Alone: shop})
+	if got := out.String(); err != nil || !strings.Contains(got, "the last writes to shop") ||
+		!strings.Contains(got, "tidelock log replay d --on-machine NAME --to-end") {
+		t.Errorf("got %s, %v", got, err)
+	}
+}

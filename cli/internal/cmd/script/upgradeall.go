@@ -1,0 +1,78 @@
+package script
+
+import (
+	"context"
+	"io"
+	"sync"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
+	"github.com/tidelock-raft/tidelock/scripting"
+)
+
+// upgrading is the operation of an upgrade. The machines may run different scripts.
+type upgrading struct {
+	mu       sync.Mutex
+	warnings map[any]string // of the source, by its hash
+}
+
+// upgrade makes the machines of o run their scripts in the newest version of the language or, with
+// Plan, tries that.
+func upgrade(ctx context.Context, o UpgradeOptions, r *rollout) error {
+	r.isPlan, r.needsScript = o.Plan, true
+	u := &upgrading{warnings: map[any]string{}}
+	return r.run(ctx, o.Options, func() (operation, error) { return u, nil })
+}
+
+func (u *upgrading) isDone(running answer) bool {
+	return running.number("language") >= scripting.NewestLanguage
+}
+
+func (u *upgrading) nothingToDo(answer) string {
+	return "the script already runs in the newest version"
+}
+
+func (u *upgrading) check(ctx context.Context, c *change, _ *fleet.Machine, running answer) error {
+	c.src, c.language = sourceOf(running), scripting.NewestLanguage
+	u.warnOfSource(c, running["hash"])
+	return c.warnOfLosses(ctx)
+}
+
+func (u *upgrading) plan(
+	ctx context.Context, c *change, _ *fleet.Machine, _ answer,
+) (answer, error) {
+	data, err := scripting.EncodeUpgradePlan(scripting.NewestLanguage)
+	return c.try(ctx, data, err)
+}
+
+// warnOfSource is change.warnOfSource, but checks each distinct source once.
+func (u *upgrading) warnOfSource(c *change, hash any) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	var isKnown bool
+	if c.checked, isKnown = u.warnings[hash]; isKnown {
+		_, _ = io.WriteString(c.options.Err, c.checked) // like every warning
+		return
+	}
+	c.warnOfSource()
+	u.warnings[hash] = c.checked
+}
+
+func (u *upgrading) apply(ctx context.Context, c *change) (answer, error) {
+	running, err := c.running(ctx)
+	if err != nil {
+		return nil, err
+	}
+	from, err := running.hash("hash")
+	if err != nil {
+		return nil, err
+	}
+	data, err := scripting.EncodeUpgrade(from, scripting.NewestLanguage)
+	installed, err := c.command(ctx, data, err)
+	if err != nil {
+		return nil, &refusal{err}
+	}
+	installed["language"] = uint32(scripting.NewestLanguage)
+	return installed, nil
+}
+
+func (u *upgrading) undo() (flag, field string) { return "--to-language", "language" }

@@ -1,0 +1,216 @@
+// Package timers has the group of commands timers, which list the timers of a script and resolve
+// those that are held: list, retry, drop, skip.
+package timers
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
+)
+
+// maxIDs is the number of timers that a command line may name.
+const maxIDs = 10_000
+
+// The states of listed timers.
+const pending, held, skipped = "pending", "held", "skipped"
+
+// statesOf returns the states that the flags --skipped and --held select, or else some others.
+func statesOf(c *cli.Context, others ...string) []string {
+	isUnset := func(flag string) bool { return !c.Bool(flag) }
+	chosen := slices.DeleteFunc([]string{skipped, held}, isUnset)
+	if len(chosen) == 0 {
+		return others
+	}
+	return chosen
+}
+
+// New returns the group.
+func New(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "timers", Usage: "list the timers of the script, and resolve those that are held",
+		Description: "A timer is pending until it fires. It is held if its command has a script\n" +
+			"error, or fails after it has set a timer. A held timer runs again after 10 s, 1 min, 10\n" +
+			"min and 1 h, and after each push or rollback. The run of a schedule is also held if it\n" +
+			"ends by fail, and then waits for retry or drop.\n\n" +
+			"  raft-client timers list --held\n" +
+			"  raft-client timers retry 1767225600000-812-0",
+		Subcommands: []*cli.Command{
+			listCommand(env), retryCommand(env), dropCommand(env), skipCommand(env),
+		},
+	}
+}
+
+func retryCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "retry", Usage: "run held timers now", ArgsUsage: "ID...",
+		Description: "A timer that fails again stays held, unless its command refuses it with fail.\n" +
+			"The run of a schedule stays held then too.\n\n" +
+			"  raft-client timers retry 1767225600000-812-0\n" +
+			"  raft-client timers retry --command remind",
+		Flags: append(connect.MachineFlags(), &cli.StringFlag{
+			Name: "command", Usage: "retry all held timers of the command with this `NAME`",
+		}),
+		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
+			chosen := selection{c.Args().Slice(), c.String("command"), []string{held}}
+			return chosen.operate(c.Context, o, scripting.EncodeRetryTimer)
+		}),
+	}
+}
+
+func dropCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "drop", Usage: "delete timers without running their commands", ArgsUsage: "ID...",
+		Description: "A series ends with its timer. The next timer of a schedule cannot be dropped.\n\n" +
+			"  raft-client timers drop 1767225600000-812-0\n" +
+			"  raft-client timers drop --command remind --held\n" +
+			"  raft-client timers drop --command bill --skipped",
+		Flags: append(connect.MachineFlags(), &cli.StringFlag{
+			Name: "command", Usage: "drop all held and pending timers of the command with this `NAME`",
+		}, &cli.BoolFlag{Name: "held", Usage: "with --command, keep the pending timers"},
+			&cli.BoolFlag{Name: "skipped", Usage: "with --command, drop the reports of skipped times"}),
+		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
+			chosen := selection{c.Args().Slice(), c.String("command"), statesOf(c, held, pending)}
+			if flags := statesOf(c); len(flags) > 0 && chosen.command == "" {
+				return exit.Usagef("--%s needs --command", flags[0])
+			}
+			return chosen.operate(c.Context, o, scripting.EncodeDropTimer)
+		}),
+	}
+}
+
+func skipCommand(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "skip", Usage: "skip the overdue times of a schedule", ArgsUsage: "NAME",
+		Description: "This ends the work of a schedule with catch_up, as after a clock\n" +
+			"was far ahead. The times are reported as skipped, and the schedule goes on.\n\n" +
+			"  raft-client timers skip bill",
+		Flags: connect.MachineFlags(),
+		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
+			data, err := scripting.EncodeCall(reserved.Timers, "skip", c.Args().First())
+			if err != nil {
+				return err
+			}
+			return o.With(func(s *connect.Session) error { return skip(c.Context, o, s, data) })
+		}),
+	}
+}
+
+// skip runs the command that skips times, and prints its index.
+func skip(ctx context.Context, o connect.Options, s *connect.Session, data []byte) error {
+	_, reply, err := s.Ask(ctx, core.RequestCommand, data)
+	switch f, ok := errors.AsType[*core.Failure](err); {
+	case ok && (f.Code == scripting.UnknownCommand || f.Code == scripting.BadArguments):
+		return &core.Failure{Code: scripting.Refused, Message: "skipping the times of a schedule " +
+			"needs version 9 of the language; see raft-client script upgrade" + connect.MachineSuffix(o)}
+	case err != nil:
+		return err
+	case o.JSON:
+		return connect.PrintJSON(o.Out, map[string]any{"index": reply.Index})
+	}
+	_, err = quote.Fprintf(o.Out, "OK index=%d\n", reply.Index)
+	return err
+}
+
+// selection is the timers with some ids, or those of a command, or all.
+type selection struct {
+	ids     []string
+	command string
+	states  []string // unless there are ids
+}
+
+// operate runs a command for each timer, and reports the errors. It goes on after a timer that is
+// refused or fails, and stops at any other error.
+func (c selection) operate(
+	ctx context.Context, o connect.Options, encode func(id string) []byte,
+) error {
+	if (len(c.ids) == 0) == (c.command == "") {
+		return exit.Usagef("give either the ids of timers or --command NAME")
+	}
+	var refused error // the first refusal, which was reported
+	err := o.With(func(s *connect.Session) error {
+		ids, isScheduled, err := c.resolve(ctx, s)
+		switch {
+		case err != nil:
+		case isScheduled && len(ids) == 0:
+			return &core.Failure{Code: scripting.NoTimer, Message: c.command + " has no timer but the " +
+				"next run of its schedule; to stop the schedule, push a version without it"}
+		case isScheduled:
+			quote.Fprintf(o.Err, "warning: the schedule %s goes on; to end it, push a version without it\n",
+				c.command)
+		case len(ids) == 0 && slices.Contains(c.states, skipped):
+			quote.Fprintf(o.Err, "the command %s has no skipped times\n", c.command)
+		case len(ids) == 0 && !slices.Contains(c.states, pending):
+			quote.Fprintf(o.Err, "the command %s has no held timers\n", c.command)
+		case len(ids) == 0:
+			quote.Fprintf(o.Err, "the command %s has no timers\n", c.command)
+		}
+		for _, id := range ids {
+			err := command(ctx, o, s, encode(id), id)
+			switch f, ok := errors.AsType[*core.Failure](err); {
+			case err == nil, ok && f.Code == scripting.NoTimer && c.command != "": // it has ended since
+			case !ok || f.Code != scripting.NoTimer && f.Code != scripting.TimerFailed:
+				return err
+			default:
+				err = o.Report(f, 0)
+				if refused == nil {
+					refused = err
+				}
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return refused
+}
+
+// resolve returns the ids, and whether it has left out the next timer of a schedule. It lists all
+// before any timer is changed, so that it ends although each retry may set another timer.
+func (c selection) resolve(
+	ctx context.Context, s *connect.Session,
+) (ids []string, isScheduled bool, _ error) {
+	if c.command == "" {
+		return c.ids, false, nil
+	}
+	err := c.each(ctx, s, func(t *listed) error {
+		if t.IsSchedule {
+			isScheduled = true
+		} else {
+			ids = append(ids, t.ID)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, false, err
+	}
+	return ids, isScheduled, nil
+}
+
+// command runs the command for a timer, and prints its index.
+func command(
+	ctx context.Context, o connect.Options, s *connect.Session, data []byte, id string,
+) error {
+	_, reply, err := s.Ask(ctx, core.RequestCommand, data)
+	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownCommand {
+		return &core.Failure{Code: scripting.Refused, Message: "timers can be retried or dropped from " +
+			"version 8 of the language on; see raft-client script upgrade" + connect.MachineSuffix(o)}
+	}
+	if err != nil {
+		return err
+	}
+	if o.JSON {
+		return connect.PrintJSON(o.Out, map[string]any{"index": reply.Index, "timer": id})
+	}
+	_, err = quote.Fprintf(o.Out, "OK index=%d timer=%s\n", reply.Index, id)
+	return err
+}

@@ -1,0 +1,191 @@
+package users
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/transport/client"
+)
+
+const roleNames = "read, write, operate, admin, gateway or provision"
+
+func newRole(env connect.Env) *cli.Command {
+	return &cli.Command{
+		Name: "role", Usage: "grant and revoke roles",
+		Description: "Manages what users may do. The roles are read (queries, events, status),\n" +
+			"write (read and commands), operate (read, members, backups), admin (all of these,\n" +
+			"scripts and users), gateway (forwarding the names in client certificates) and provision\n" +
+			"(creating and dropping machines with the script of a template).\n\n" +
+			"  raft-client role grant ann write",
+		Subcommands: []*cli.Command{
+			command(env, cli.Command{
+				Name: "grant", Usage: "grant a role to a user", ArgsUsage: "USER ROLE",
+				Description: "Grants a role to a user: " + roleNames + ".\n\n" +
+					"  raft-client role grant ann write --on 'command:order_*'\n" +
+					"  raft-client role grant shop write --on-machine orders\n" +
+					"  raft-client role grant signup provision --on-machine 'tenant-*' --like template\n" +
+					"  raft-client role grant app read --on 'query:*' --on-machine 'tenant-{tenant}'\n" +
+					"  raft-client role grant cron operate --on cluster:backup --on cluster:status",
+				Flags: []cli.Flag{onFlag(), machineFlag(), likeFlag()},
+			}, changeRole(access.GrantRole)),
+			command(env, cli.Command{
+				Name: "revoke", Usage: "revoke a role from a user", ArgsUsage: "USER ROLE",
+				Description: "Undoes role grant with the same arguments.\n\n" +
+					"  raft-client role revoke ann write --on 'command:order_*'",
+				Flags: []cli.Flag{onFlag(), machineFlag(), likeFlag()},
+			}, changeRole(access.RevokeRole)),
+		},
+	}
+}
+
+func onFlag() cli.Flag {
+	return &cli.StringSliceFlag{
+		Name: "on",
+		Usage: "limit the role to `KIND:NAME`, of the kind command, query, topic, keys or cluster; " +
+			"NAME may end with *; may be repeated",
+		Action: refuseEmpty("--on must be KIND:NAME"),
+	}
+}
+
+// machineFlag differs from that of other commands: neither the environment nor a context sets it,
+// which would change a grant unnoticed.
+func machineFlag() cli.Flag {
+	return &cli.StringSliceFlag{
+		Name: args.OnMachine,
+		Usage: "limit the role to the machine `NAME`, which may end with *, or contain {CLAIM} for end " +
+			"users; may be repeated; without it, read and write are for the machine default, and other " +
+			"roles for the whole cluster",
+		Action: refuseEmpty("--on-machine must be a name"),
+	}
+}
+
+func likeFlag() cli.Flag {
+	return &cli.StringFlag{
+		Name: "like", Usage: "for the role provision, the machine `TEMPLATE` whose script it may use",
+	}
+}
+
+// refuseEmpty returns the action of a flag that limits a grant: an unset variable of the shell must
+// not grant everything.
+func refuseEmpty(rule string) func(*cli.Context, []string) error {
+	return func(_ *cli.Context, values []string) error {
+		if slices.Contains(values, "") {
+			return exit.Usagef("%s, got an empty value", rule)
+		}
+		return nil
+	}
+}
+
+// evalPatterns has the usual patterns that allow the scripts of Redis.
+var evalPatterns = []string{
+	"command:eval", "command:evalsha", "command:eval*", "query:eval_ro", "query:evalsha_ro",
+	"query:eval*",
+}
+
+func changeRole(op access.Op) action {
+	return func(c *cli.Context, o connect.Options) error {
+		all := grants(c, c.Args().Tail())
+		for _, g := range all {
+			if op == access.GrantRole && slices.Contains(evalPatterns, g.On) {
+				quote.Fprintf(o.Err, "warning: on a Redis machine, %s allows every %s, since a script may "+
+					"call any\n", g.On, g.On[:strings.Index(g.On, ":")])
+			}
+		}
+		return changeGrants(c.Context, o, access.Change{Op: op, User: c.Args().First(), Grants: all})
+	}
+}
+
+// changeGrants is change, and then warns of a template that does not exist.
+func changeGrants(ctx context.Context, o connect.Options, c access.Change) error {
+	err := change(ctx, o, c)
+	if err != nil || c.Op == access.RevokeRole || len(c.Grants) == 0 {
+		return err
+	}
+	if like := c.Grants[0].Like; like != "" && like != core.DefaultMachine && isMissing(ctx, o, like) {
+		quote.Fprintf(o.Err, "warning: there is no machine %s, so user %s can create no machine until "+
+			"it exists: raft-client machine create %[1]s --script FILE\n", like, c.User)
+	}
+	return nil
+}
+
+// isMissing reports whether the cluster is known to have no machine of a name.
+func isMissing(ctx context.Context, o connect.Options, name string) bool {
+	c, err := o.OfCluster().OpenClient()
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	list := directory.Encode(directory.Request{Verb: directory.List, Name: name})
+	reply, err := c.Do(ctx, client.Request{Kind: core.RequestDirectory, Data: list})
+	var d directory.Directory
+	return err == nil && json.Unmarshal(reply.Value, &d) == nil && d.Live(name) == nil
+}
+
+// warnOfClaims warns of a grant with a claim for a user who is not an issuer, and so has no end
+// users, and of a pattern in place of a claim for one who is. The grant is made in both cases.
+func warnOfClaims(ctx context.Context, o connect.Options, c access.Change) {
+	hasClaim := func(g access.Grant) bool { _, claim, _ := g.Claim(); return claim != "" }
+	claims := slices.ContainsFunc(c.Grants, hasClaim)
+	wide := slices.IndexFunc(c.Grants, func(g access.Grant) bool {
+		return connect.IsPattern(g.Machine) && g.Role != access.Provision
+	})
+	if c.Op == access.RevokeRole || !claims && wide < 0 {
+		return
+	}
+	s, err := o.OfCluster().Open()
+	if err != nil {
+		return // the change has been made, and the check is only advice
+	}
+	defer s.Close()
+	status, err := s.Status(ctx)
+	isIssuer := func(i core.IssuerStatus) bool { return i.Name == c.User }
+	switch hasEndUsers := slices.ContainsFunc(status.Issuers, isIssuer); {
+	case hasEndUsers && wide >= 0:
+		pattern := c.Grants[wide].Machine
+		quote.Fprintf(o.Err, "warning: %s is an issuer, so each of its end users reaches all machines "+
+			"that match %s; to confine each to one, revoke this grant and use a claim, as in --on-machine "+
+			"'%s{tenant}'\n", c.User, pattern, strings.TrimSuffix(pattern, "*"))
+	case err == nil && !hasEndUsers && claims:
+		quote.Fprintf(o.Err, "warning: a grant with a claim applies only to end users, and the "+
+			"configuration of node %d has no [issuer.%s]\n", status.Node, c.User)
+	}
+}
+
+// grants returns each role with each value of --on and of --on-machine.
+func grants(c *cli.Context, roles []string) (all []access.Grant) {
+	limits := func(flag string) []string {
+		if values := c.StringSlice(flag); len(values) > 0 {
+			return values
+		}
+		return []string{""}
+	}
+	for _, role := range roles {
+		for _, on := range limits("on") {
+			for _, machine := range limits(args.OnMachine) {
+				g := access.Grant{Role: access.Role(role), On: on, Machine: machine, Like: c.String("like")}
+				all = append(all, g.Canonical())
+			}
+		}
+	}
+	return all
+}
+
+func listed(grants []access.Grant) string {
+	names := make([]string, len(grants))
+	for i, g := range grants {
+		names[i] = g.String()
+	}
+	return cmp.Or(strings.Join(names, ", "), "-")
+}

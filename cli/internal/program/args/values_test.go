@@ -1,0 +1,98 @@
+package args
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+)
+
+func TestValuesAsPeopleWriteThem(t *testing.T) {
+	flags := map[string]cli.Flag{
+		"time": &cli.DurationFlag{}, "int": &cli.IntFlag{}, "index": &cli.Uint64Flag{},
+		"id": &cli.Uint64Flag{Usage: "`ID` of a node"}, "switch": &cli.BoolFlag{},
+		"text": &cli.StringFlag{},
+	}
+	for _, c := range []struct{ flag, text, want string }{
+		{"time", "1m30s", "1m30s"}, {"time", " 10 S", "10s"}, {"time", "500 msec", "500ms"},
+		{"time", "2 minutes", "2m"}, {"time", "1.5 Hours", "1.5h"}, {"time", "0", "0"},
+		{"time", "10", `--x must be a duration such as 500ms or 10s, got "10"`},
+		{"time", "1,5s", `--x must be a duration such as 500ms or 10s, got "1,5s"`},
+		{"int", " 5 ", "5"}, {"int", "+5", "5"}, {"int", "-010", "-10"}, {"int", "000", "0"},
+		{"int", "1_000", "1000"}, {"int", "0x10", "16"},
+		{"int", "1,000", `--x must be an integer, got "1,000"`},
+		{"int", "1.000", `--x must be an integer, got "1.000"`},
+		{"int", "", `--x must be an integer, got ""`},
+		{"id", "08", "8"}, {"id", "-1", `--x must be a non-negative integer, got "-1"`},
+		{"id", "node2", "2"}, {"id", "Node 2", `--x must be a non-negative integer, got "Node 2"`},
+		{"id", "0", "0"}, {"index", "node2", `--x must be a non-negative integer, got "node2"`},
+		{"switch", "Yes", "true"}, {"switch", "off", "false"}, {"switch", "TRUE", "true"},
+		{"switch", "maybe", `--x must be true or false, got "maybe"`},
+		{"text", " a ", " a "},
+	} {
+		got, err := Value(flags[c.flag], "--x", c.text)
+		if err != nil {
+			got = err.Error()
+		}
+		if got != c.want || err != nil && !errors.Is(err, exit.ErrUsage) {
+			t.Errorf("%s %q: got %s, want %s", c.flag, c.text, got, c.want)
+		}
+	}
+}
+
+func TestListsAsPeopleWriteThem(t *testing.T) {
+	for text, want := range map[string]string{
+		"1,2,3": "1,2,3", "1,2, 3": "1,2,3", "1 2 3": "1,2,3", "1;2;3;": "1,2,3", " 1,2,\n3,\n": "1,2,3",
+		"2 = b:9002, 3= c:9003": "2=b:9002,3=c:9003", "": "", ",": "",
+	} {
+		if got := List(text); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+	for text, want := range map[string]string{
+		"h:1": "h:1", "http://h:1/": "h:1", "HTTP://h:1": "h:1", "tcp://h:1": "h:1",
+		"https://h:1": "https://h:1", "h:1/": "h:1/",
+	} {
+		if got := Address(text); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+// TestEnvironmentReadsAsTheCommandLine also checks that flags override variables.
+func TestEnvironmentReadsAsTheCommandLine(t *testing.T) {
+	for _, c := range []struct{ words, time, target, want string }{
+		{"get x", "1s", "1", "p get -- x"},
+		{"get x", "1 sec", "010", "p get --timeout=1s --target=10 -- x"},
+		{"get x", "1s\r", "", "p get --timeout=1s -- x"},
+		{"get x --timeout 2s", "1 sec", "", "p get --timeout=2s -- x"},
+		{"get x", "10", "", `T must be a duration such as 500ms or 10s, got "10"`},
+	} {
+		root := &cli.Command{Subcommands: []*cli.Command{{Name: "get", Flags: []cli.Flag{
+			&cli.DurationFlag{Name: "timeout", EnvVars: []string{"T"}},
+			&cli.Uint64Flag{Name: "target", EnvVars: []string{"N"}},
+		}}}}
+		typed, line, err := Read(root, strings.Fields("p "+c.words), func(name string) (string, bool) {
+			return map[string]string{"T": c.time, "N": c.target}[name], true
+		})
+		got := strings.Join(line, " ")
+		if err != nil {
+			got = err.Error()
+		}
+		if got != c.want || strings.Contains(strings.Join(typed, " "), "--target") {
+			t.Errorf("%s, T=%s, N=%s: got %s, typed %q, want %s", c.words, c.time, c.target, got, typed,
+				c.want)
+		}
+	}
+}
+
+func TestTextOfTheEnvironmentEndsBeforeTheLineDoes(t *testing.T) {
+	root := &cli.Command{Flags: []cli.Flag{&cli.StringFlag{Name: "data", EnvVars: []string{"D"}}}}
+	_, line, err := Read(root, []string{"p"}, func(string) (string, bool) { return "a b\r", true })
+	if got := strings.Join(line, "|"); err != nil || got != "p|--data=a b" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

@@ -1,4 +1,0 @@
-// Package peerpb (not meant for users) is generated from peer.proto, which documents the messages.
-// transport/grpc checks received packets against its limits before it decodes them into these
-// types.
-package peerpb
