@@ -39,8 +39,8 @@ func New(env connect.Env) *cli.Command {
 			"single quotes, a backslash escapes the next character. Lines that begin with # are\n" +
 			"comments. Errors are printed with the line number, and the exit code is that of the\n" +
 			"first error. FILE may be - for standard input.\n\n" +
-			"  raft-client batch setup.txt --stop-on-error\n" +
-			"  printf 'put x 1\\nget x\\n' | raft-client batch -",
+			"  tidelock batch setup.txt --stop-on-error\n" +
+			"  printf 'put x 1\\nget x\\n' | tidelock batch -",
 		Flags: append(connect.QueryFlags(), connect.SessionFlag(), &cli.BoolFlag{
 			Name: "stop-on-error", Usage: "stop after the first line that fails",
 			EnvVars: []string{"RAFT_STOP_ON_ERROR"},
@@ -128,7 +128,7 @@ func (p *parser) line(ctx context.Context, session *connect.Session, text string
 	return session.Call(ctx, call)
 }
 
-// verb is a command of raft-client that a line may have. Its arguments are strings.
+// verb is a command of tidelock that a line may have. Its arguments are strings.
 type verb struct {
 	name, function string
 	kind           core.RequestKind

@@ -59,7 +59,7 @@ func New(env connect.Env) *cli.Command {
 			"requests start on a fixed schedule, and latency is measured from the scheduled time,\n" +
 			"so that it includes stalls of the cluster. The rate and the latencies count only\n" +
 			"successes; any error makes the exit code 5. All keys begin with --prefix. They remain\n" +
-			"for later runs, until raft-client del --prefix " + defaultPrefix + " deletes them.\n\n" +
+			"for later runs, until tidelock del --prefix " + defaultPrefix + " deletes them.\n\n" +
 			"  tidelock bench --clients 1,64,256 --duration 10s\n" +
 			"  tidelock bench --clients 64 --reads 90 --output json\n" +
 			"  tidelock bench --rate 5000 --clients 256\n" +

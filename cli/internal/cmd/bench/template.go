@@ -25,7 +25,7 @@ type argument struct {
 }
 
 // newTemplate parses a name and arguments, separated by spaces. Arguments without {key} or {value}
-// are parsed as by raft-client call.
+// are parsed as by tidelock call.
 func newTemplate(kind core.RequestKind, text string) template {
 	t := template{kind: kind}
 	words := strings.Fields(text)

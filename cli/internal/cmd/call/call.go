@@ -40,11 +40,11 @@ func New(env connect.Env) *cli.Command {
 	return program.WithArgumentHelp(&cli.Command{
 		Name: "call", Usage: "run a command of the machine", ArgsUsage: "COMMAND [ARGS…]",
 		Description: "Runs a command of the machine. " + literal +
-			"  raft-client call cas x 1 2\n" +
-			"  raft-client call cas x '\"1\"' '\"2\"'         # strings, not numbers\n" +
-			"  raft-client call --wait 30s take ann     # until there is a job\n" +
-			"  raft-client call cas --help              # the documentation of cas\n" +
-			"  raft-client call transfer ann bob 12.5 '{\"note\":\"rent\"}'",
+			"  tidelock call cas x 1 2\n" +
+			"  tidelock call cas x '\"1\"' '\"2\"'         # strings, not numbers\n" +
+			"  tidelock call --wait 30s take ann     # until there is a job\n" +
+			"  tidelock call cas --help              # the documentation of cas\n" +
+			"  tidelock call transfer ann bob 12.5 '{\"note\":\"rent\"}'",
 		Flags: append(connect.CommandFlags(), &cli.DurationFlag{
 			Name: "wait", DefaultText: "no waiting",
 			Usage: "maximum `TIME` for which the command may block in wait",
@@ -59,10 +59,10 @@ func NewQuery(env connect.Env) *cli.Command {
 		Name: "query", Usage: "run a query of the machine", ArgsUsage: "NAME [ARGS…]",
 		Description: "Runs a query of the machine and prints the result. " + literal + past.Help +
 			fleet.Help +
-			"  raft-client query range a m 10\n" +
-			"  raft-client query get x --at 10m\n" +
-			"  raft-client query len --on-machine 'tenant-*'\n" +
-			"  raft-client query len --output json",
+			"  tidelock query range a m 10\n" +
+			"  tidelock query get x --at 10m\n" +
+			"  tidelock query len --on-machine 'tenant-*'\n" +
+			"  tidelock query len --output json",
 		Flags:  append(append(connect.QueryFlags(), past.Flags()...), fleet.ParallelFlag()),
 		Action: action(env.TakingPatterns(), connect.Query),
 	})
@@ -115,7 +115,7 @@ func run(ctx context.Context, o Options) error {
 		return prose.Reword(err, o.Name+" is a "+kind, "Use tidelock "+verb+" "+o.Name+".")
 	})
 	if kind != "" && !o.ReportsProse() {
-		quote.Fprintf(o.Err, "%s is a %s; use raft-client %s %[1]s\n", o.Name, kind, verb)
+		quote.Fprintf(o.Err, "%s is a %s; use tidelock %s %[1]s\n", o.Name, kind, verb)
 	}
 	return err
 }
@@ -145,7 +145,7 @@ var keyFunctions = []string{
 }
 
 // warnOfIntegerKey warns if a call of the machine kv has named an integer, and the string of its
-// digits is a key: raft-client put stores that. The call has been made, so errors do not matter.
+// digits is a key: tidelock put stores that. The call has been made, so errors do not matter.
 func warnOfIntegerKey(ctx context.Context, o Options, s *connect.Session, c connect.Call) {
 	if len(c.Args) == 0 || !slices.Contains(keyFunctions, c.Name) {
 		return

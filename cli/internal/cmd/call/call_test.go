@@ -91,8 +91,8 @@ func TestWrongKindOfCallNamesTheRightCommand(t *testing.T) {
 	src := scripting.Source{Name: "till.lua", Text: []byte(`return { name = "till", version = 1,
   commands = { pay = function() end }, queries = { total = function() return 1 end } }`)}
 	for line, want := range map[string]string{
-		"call total": "total is a query; use raft-client query total\n",
-		"query pay":  "pay is a command; use raft-client call pay\n",
+		"call total": "total is a query; use tidelock query total\n",
+		"query pay":  "pay is a command; use tidelock call pay\n",
 		"call none":  "",
 		"query none": "",
 	} {

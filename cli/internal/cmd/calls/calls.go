@@ -24,9 +24,9 @@ func New(env connect.Env) *cli.Command {
 		Description: "An outgoing request is pending until its answer is applied. It is held if it\n" +
 			"has no final answer before the service forgets its idempotency key, or if its command\n" +
 			"fails.\n\n" +
-			"  raft-client calls list\n" +
-			"  raft-client calls retry payments:812-1\n" +
-			"  raft-client calls resume",
+			"  tidelock calls list\n" +
+			"  tidelock calls retry payments:812-1\n" +
+			"  tidelock calls resume",
 		Subcommands: []*cli.Command{
 			listCommand(env), retryCommand(env), answerCommand(env), dropCommand(env), resumeCommand(env),
 		},
@@ -40,9 +40,9 @@ func retryCommand(env connect.Env) *cli.Command {
 			"answer. Otherwise the request is sent again, with its idempotency key and under a new\n" +
 			"id. A service that has forgotten the key may carry it out twice. No request is sent\n" +
 			"after its deadline.\n\n" +
-			"  raft-client calls retry payments:812-1 payments:815-1\n" +
-			"  raft-client calls retry --service payments\n" +
-			"  raft-client calls retry --service payments --on-machine 'tenant-*'",
+			"  tidelock calls retry payments:812-1 payments:815-1\n" +
+			"  tidelock calls retry --service payments\n" +
+			"  tidelock calls retry --service payments --on-machine 'tenant-*'",
 		Flags: append(connect.MachineFlags(), &cli.StringFlag{
 			Name: "service", Usage: "retry all held requests to the service with this `NAME`",
 		}),
@@ -64,7 +64,7 @@ func answerCommand(env connect.Env) *cli.Command {
 		ArgsUsage: "ID STATUS [BODY]",
 		Description: "Gives this answer to the command that waits for it. If the command fails, the\n" +
 			"request stays held.\n\n" +
-			`  raft-client calls answer payments:812-1 200 '{"charge":"ch_1"}'`,
+			`  tidelock calls answer payments:812-1 200 '{"charge":"ch_1"}'`,
 		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 2, 3, func(c *cli.Context, o connect.Options) error {
 			status, err := ParseStatus(c.Args().Get(1))
@@ -95,8 +95,8 @@ func dropCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "drop", Usage: "delete requests without running their commands", ArgsUsage: "ID...",
 		Description: "The service may have carried out the request, or may be doing so.\n\n" +
-			"  raft-client calls drop payments:812-1 payments:815-1\n" +
-			"  raft-client calls drop --service payments --held",
+			"  tidelock calls drop payments:812-1 payments:815-1\n" +
+			"  tidelock calls drop --service payments --held",
 		Flags: append(connect.MachineFlags(), &cli.StringFlag{
 			Name: "service", Usage: "drop all held and pending requests to the service with this `NAME`",
 		}, &cli.BoolFlag{Name: "held", Usage: "with --service, keep the pending requests"}),

@@ -57,9 +57,9 @@ func listCommand(env connect.Env) *cli.Command {
 		Description: "KEY is the Idempotency-Key that the service gets. With --output json, each\n" +
 			"request is a line, with its whole body and answer. ATTEMPTS counts the failed attempts\n" +
 			"of the current leader, and LAST is the outcome of the last one.\n\n" +
-			"  raft-client calls list\n" +
-			"  raft-client calls list payments --output json\n" +
-			"  raft-client calls list --on-machine 'tenant-*'",
+			"  tidelock calls list\n" +
+			"  tidelock calls list payments --output json\n" +
+			"  tidelock calls list --on-machine 'tenant-*'",
 		Flags: connect.QueryFlags(),
 		Action: connect.Action(env.TakingPatterns(), 0, 1, func(c *cli.Context, o connect.Options) error {
 			if o.Pattern != "" {

@@ -29,8 +29,8 @@ func resumeCommand(env connect.Env) *cli.Command {
 			"original runs in this cluster, or another copy sends requests here. It cannot see other\n" +
 			"clusters. Requests from the backup keep their idempotency keys; requests that were made\n" +
 			"since have new keys. See calls list.\n\n" +
-			"  raft-client calls resume\n" +
-			"  raft-client calls resume --on-machine 'tenant-*'",
+			"  tidelock calls resume\n" +
+			"  tidelock calls resume --on-machine 'tenant-*'",
 		Flags: append(connect.MachineFlags(), &cli.BoolFlag{
 			Name: "force", DisableDefaultText: true,
 			Usage: "resume although the original or another copy runs, so both may send a request",

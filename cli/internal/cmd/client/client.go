@@ -37,13 +37,12 @@ import (
 // New returns the group. Its name is client, or raft-client if it is a program of its own.
 func New(name string, s program.Streams) *cli.Command {
 	env := connect.SystemEnv(s)
-	advising := env.Advising()
 	return &cli.Command{
 		Name: name, Usage: "send commands and queries to a cluster",
 		Description: "Sends requests to the nodes of a cluster. Flags may come anywhere.\n\n" +
-			"  raft-client put x 1\n" +
-			"  raft-client get x --endpoints a:8101,b:8102,c:8103\n" +
-			"  raft-client " + args.Backup + "   # a backup\n\n" +
+			"  tidelock put x 1\n" +
+			"  tidelock get x --endpoints a:8101,b:8102,c:8103\n" +
+			"  tidelock " + args.Backup + "   # a backup\n\n" +
 			"Exit codes: 0 success, 1 refused by the machine, 2 no answer in time, 3 not the\n" +
 			"leader, 4 damaged data, 5 unhealthy, 64 usage error, 65 invalid script. A program gets\n" +
 			"an error as a line of JSON on standard output.",
@@ -53,10 +52,10 @@ func New(name string, s program.Streams) *cli.Command {
 			program.Commands("calls", call.New(env), call.NewQuery(env), describe.New(env),
 				batch.New(env), watch.New(env), export.New(env), importer.New(env)),
 			program.Commands("scripts", script.New(env), timers.New(env), calls.New(env),
-				timezones.New(advising)),
-			program.Commands("cluster", status.New(advising), cluster.New(env), machine.New(advising),
+				timezones.New(env)),
+			program.Commands("cluster", status.New(env), cluster.New(env), machine.New(env),
 				log.New(env), contexts.New(env)),
-			program.Commands("access", users.New(advising)...),
+			program.Commands("access", users.New(env)...),
 			program.Commands("other", version.New(s)),
 		),
 	}

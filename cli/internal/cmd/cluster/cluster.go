@@ -26,18 +26,17 @@ import (
 // New returns the group.
 func New(env connect.Env) *cli.Command {
 	snapshots := snapshot.New(env) // may write a backup to standard output
-	env = env.Advising()
 	return &cli.Command{
 		Name: "cluster", Usage: "administer a cluster",
 		Description: "Administers a cluster.\n\n" +
-			"  raft-client cluster status\n" +
-			"  raft-client cluster why\n" +
-			"  raft-client cluster members\n" +
-			"  raft-client cluster add 4 10.0.0.4:9004\n" +
-			"  raft-client cluster transfer 2\n" +
-			"  raft-client cluster remove 1 --plan\n" +
-			"  raft-client cluster resync 3\n" +
-			"  raft-client cluster snapshot save --all monday.tar   # a backup",
+			"  tidelock cluster status\n" +
+			"  tidelock cluster why\n" +
+			"  tidelock cluster members\n" +
+			"  tidelock cluster add 4 10.0.0.4:9004\n" +
+			"  tidelock cluster transfer 2\n" +
+			"  tidelock cluster remove 1 --plan\n" +
+			"  tidelock cluster resync 3\n" +
+			"  tidelock cluster snapshot save --all monday.tar   # a backup",
 		Subcommands: slices.Concat(
 			program.Commands("inspect", status.New(env), health.New(env), why.New(env), members.New(env)),
 			program.Commands("change the members", change.New(env)...),

@@ -33,10 +33,10 @@ func newAdd(env connect.Env) *cli.Command {
 			"others. An empty value clears a setting, and --tls=false all those of TLS. If all\n"+
 			"endpoints are new, --cluster is cleared. If the context names a machine, --force needs\n"+
 			"--on-machine: the same name, another one, or default.\n\n"+
-			"  raft-client context add prod --endpoints a:8101,b:8102,c:8103 --tls.ca ca.pem --use\n"+
-			"  raft-client context add prod --endpoints a:8101,b:8102,d:8104 --force\n"+
-			"  raft-client context add ci --endpoints a:8101 --token-stdin < token\n"+
-			"  raft-client context add me --endpoints a:8101 --user ada --password-file pw")
+			"  tidelock context add prod --endpoints a:8101,b:8102,c:8103 --tls.ca ca.pem --use\n"+
+			"  tidelock context add prod --endpoints a:8101,b:8102,d:8104 --force\n"+
+			"  tidelock context add ci --endpoints a:8101 --token-stdin < token\n"+
+			"  tidelock context add me --endpoints a:8101 --user ada --password-file pw")
 	saved := connect.Context{TLS: true}.Flags()
 	for _, f := range connect.MachineFlags() {
 		if _, ok := saved[f.Names()[0]]; !ok {

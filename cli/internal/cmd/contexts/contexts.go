@@ -32,23 +32,23 @@ func New(env connect.Env) *cli.Command {
 		Description: "Commands use the context that --context names, or else the current one unless\n" +
 			"--endpoints is set. Flags and environment variables override its values. Contexts are\n" +
 			"in tidelock/contexts.json in the user's configuration directory, such as ~/.config.\n\n" +
-			"  raft-client context add prod --endpoints a:8101,b:8102,c:8103 --tls.ca ca.pem\n" +
-			"  raft-client context use prod\n" +
-			"  raft-client get x --context staging",
+			"  tidelock context add prod --endpoints a:8101,b:8102,c:8103 --tls.ca ca.pem\n" +
+			"  tidelock context use prod\n" +
+			"  tidelock get x --context staging",
 		Subcommands: []*cli.Command{
 			newAdd(env),
 			command(env, "use", "NAME", "make a context the current one", 1, 1, use,
 				"Commands then use this context, unless --context or --endpoints is set. The name\n"+
 					"none clears the current context.\n\n"+
-					"  raft-client context use prod"),
+					"  tidelock context use prod"),
 			command(env, "list", "", "list the contexts", 0, 0, list,
-				"Lists the contexts, and marks the one that commands use.\n\n  raft-client context list"),
+				"Lists the contexts, and marks the one that commands use.\n\n  tidelock context list"),
 			command(env, "show", "[NAME]", "print a context, without its secrets", 0, 1, show,
 				"Prints a context, by default the one that commands use.\n\n"+
-					"  raft-client context show prod"),
+					"  tidelock context show prod"),
 			command(env, "remove", "NAME", "remove a context", 1, 1, remove,
 				"Removes a context, but not the files that it names.\n\n"+
-					"  raft-client context remove prod"),
+					"  tidelock context remove prod"),
 		},
 	}
 }

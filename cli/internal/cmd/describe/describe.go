@@ -22,8 +22,8 @@ func New(env connect.Env) *cli.Command {
 		Name: "describe", Usage: "list the commands and queries of the machine", ArgsUsage: "[NAME]",
 		Description: "Lists the commands and queries of the running script, with their parameters\n" +
 			"and comments. With a name, it prints the full documentation of that function.\n\n" +
-			"  raft-client describe\n" +
-			"  raft-client describe transfer   # the same as call transfer --help",
+			"  tidelock describe\n" +
+			"  tidelock describe transfer   # the same as call transfer --help",
 		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
 			return Run(c.Context, o, c.Args().First())

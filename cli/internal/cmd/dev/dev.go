@@ -167,7 +167,7 @@ func run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer s.prompt.Close()
-	s.Out, s.Err = s.prompt, s.Advice(s.prompt)
+	s.Out, s.Err = s.prompt, s.prompt
 	defer s.stopLoad()
 	if !o.IsLive {
 		s.cluster.OnOutput(outputTo(s.prompt, time.Now))

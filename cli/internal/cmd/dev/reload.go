@@ -148,7 +148,7 @@ func (s *shell) push(ctx context.Context) error {
 	o := script.PushOptions{Options: s.Options.Options, Language: s.Language}
 	var printed strings.Builder // by check
 	scriptfile.Warn(&printed, s.seen.script, scripting.NewestLanguage)
-	o.Err = newWarnings{s.Advice(s.Out), printed.String()}
+	o.Err = newWarnings{s.Out, printed.String()}
 	if err := script.Push(ctx, o, s.seen.script); err != nil {
 		return err
 	}

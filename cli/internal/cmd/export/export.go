@@ -48,11 +48,11 @@ func New(env connect.Env) *cli.Command {
 			"is complete; without FILE, the rows go to standard output. The command needs permission\n" +
 			"to take a backup.\n\n" + past.Help +
 			"With a pattern, FILE is a directory, which gets a file for each machine that matches.\n\n" +
-			"  raft-client export kv kv.csv\n" +
-			"  raft-client export orders | jq .value.total\n" +
-			"  raft-client export orders today --on-machine 'tenant-*'\n" +
-			"  raft-client export orders earlier.jsonl --before 1207\n" +
-			"  raft-client export kv monday.jsonl --snapshot monday.snap",
+			"  tidelock export kv kv.csv\n" +
+			"  tidelock export orders | jq .value.total\n" +
+			"  tidelock export orders today --on-machine 'tenant-*'\n" +
+			"  tidelock export orders earlier.jsonl --before 1207\n" +
+			"  tidelock export kv monday.jsonl --snapshot monday.snap",
 		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{
 			rowfile.FormatFlag("jsonl"),
 			&cli.StringFlag{Name: "snapshot", Usage: "read this backup `FILE` instead of the cluster"},

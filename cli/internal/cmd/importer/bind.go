@@ -237,7 +237,7 @@ func (c *command) assign(fields []field) error {
 			return fmt.Errorf("the row is nested in another; add --command %.64s=NAME", within)
 		case name == rowfile.Expires && c.Name == defaultCommand:
 			return fmt.Errorf("%s does not take an expiry time. Version 2 of the key-value machine does: "+
-				"run raft-client script push kv, or add --ignore expires", c.Signature())
+				"run tidelock script push kv, or add --ignore expires", c.Signature())
 		default:
 			return c.noParameter(f)
 		}

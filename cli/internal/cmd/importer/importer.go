@@ -64,11 +64,11 @@ func New(env connect.Env) *cli.Command {
 			"row, the import prints its line and stops after that batch. --resume continues an\n" +
 			"import that has stopped, and imports no row twice. FILE may be - for standard input.\n" +
 			"--timeout applies to each batch.\n\n" +
-			"  raft-client import kv.csv\n" +
-			"  raft-client import stock.csv --command restock --ignore note\n" +
-			"  raft-client import scores.csv --command submit --rename Player=name --type score=number\n" +
-			"  raft-client import carts.jsonl --command open --command items=add\n" +
-			"  raft-client import kv.csv --resume",
+			"  tidelock import kv.csv\n" +
+			"  tidelock import stock.csv --command restock --ignore note\n" +
+			"  tidelock import scores.csv --command submit --rename Player=name --type score=number\n" +
+			"  tidelock import carts.jsonl --command open --command items=add\n" +
+			"  tidelock import kv.csv --resume",
 		Flags: slices.Concat(connect.MachineFlags(), flags(), batchFlags()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o, err := parse(c, common)

@@ -188,7 +188,7 @@ func nextBytes(limit, sent int, took, allowed time.Duration) int {
 func explain(err error) error {
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownCommand {
 		return &core.Failure{Code: f.Code, Message: "import needs a script in version 6 of the " +
-			"language or later; see raft-client script upgrade: " + f.Message}
+			"language or later; see tidelock script upgrade: " + f.Message}
 	}
 	return err
 }

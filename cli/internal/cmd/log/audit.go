@@ -19,7 +19,7 @@ func newAudit(env connect.Env) *cli.Command {
 		Description: "Prints the audit trail of a running cluster: changes of users and, while access\n" +
 			"control is on, changes of members and scripts, backups, exports, recoveries and each\n" +
 			"script eval. Snapshots keep the last 10,000 records.\n\n" +
-			"  raft-client log audit --last 20",
+			"  tidelock log audit --last 20",
 		Flags: append(connect.Flags(),
 			&cli.Uint64Flag{Name: "last", Usage: "print the last `NUMBER` records", DefaultText: "all"}),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {

@@ -287,8 +287,8 @@ func (d *search) table() error {
 		if f.Push == 0 {
 			continue
 		}
-		_, err := quote.Fprintf(o.Advice(o.Out), "before push %d is the value that was converted: "+
-			"raft-client export %s --before %d%s\n", f.Push, quote.Shell(f.Collection), f.Push,
+		_, err := quote.Fprintf(o.Out, "before push %d is the value that was converted: "+
+			"tidelock export %s --before %d%s\n", f.Push, quote.Shell(f.Collection), f.Push,
 			pastSuffix(o.source, o.Options, o.suffix))
 		if err != nil {
 			return err

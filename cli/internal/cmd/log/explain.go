@@ -44,9 +44,9 @@ func newExplain(env connect.Env) *cli.Command {
 			"SOURCE is the data directory of a stopped node, or the URL of scheduled backups. Without\n" +
 			"it, the command reads the running cluster. --collection and --key stand in place of INDEX\n" +
 			"for the entry that last wrote a row.\n\n" +
-			"  raft-client log explain 1090\n" +
-			"  raft-client log explain --collection orders --key 42\n" +
-			"  raft-client log explain 1090 --script shop.lua\n" +
+			"  tidelock log explain 1090\n" +
+			"  tidelock log explain --collection orders --key 42\n" +
+			"  tidelock log explain 1090 --script shop.lua\n" +
 			"  tidelock log explain data/node1 1090 --output json",
 		Flags: flags(source.FromFlag(),
 			&cli.StringFlag{Name: "script", DefaultText: "the one that ran",

@@ -72,10 +72,10 @@ func New(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "log", Usage: "read the replicated log of a node",
 		Description: "Reads the replicated log of a running or stopped node, or the archived log.\n\n" +
-			"  raft-client log show --last 20\n" +
-			"  raft-client log blame x --target 2\n" +
-			"  raft-client log explain 1090\n" +
-			"  raft-client log undo 1090\n" +
+			"  tidelock log show --last 20\n" +
+			"  tidelock log blame x --target 2\n" +
+			"  tidelock log explain 1090\n" +
+			"  tidelock log undo 1090\n" +
 			"  tidelock log show data/node1 --from 100 --to 120\n" +
 			"  tidelock log replay data/node1 --to 120 --query get x",
 		Subcommands: []*cli.Command{
@@ -84,9 +84,9 @@ func New(env connect.Env) *cli.Command {
 				Description: "Prints the entries of the log with their commands and clients. To name\n" +
 					"the functions of timers and answers, it replays the log if that takes little time\n" +
 					"and memory.\n" + aboutSource +
-					"  raft-client log show --last 20\n" +
-					"  raft-client log show --since 10m\n" +
-					"  raft-client log show s3://bucket/prefix --since 1d\n" +
+					"  tidelock log show --last 20\n" +
+					"  tidelock log show --since 10m\n" +
+					"  tidelock log show s3://bucket/prefix --since 1d\n" +
 					"  tidelock log show data/node1 --from 100 --to 120 --output json",
 				Flags: flags(
 					&cli.Uint64Flag{Name: "from", Usage: "first `INDEX`", DefaultText: "the first one"},
@@ -113,8 +113,8 @@ func New(env connect.Env) *cli.Command {
 					"each collection that had it: index, term, time, client and call. It begins with\n" +
 					"the newest snapshot, and goes back through the earlier ones until it finds a write.\n" +
 					aboutSource +
-					"  raft-client log blame x\n" +
-					"  raft-client log blame s3://bucket/prefix x --on-machine shop\n" +
+					"  tidelock log blame x\n" +
+					"  tidelock log blame s3://bucket/prefix x --on-machine shop\n" +
 					"  tidelock log blame data/node1 alice --collection accounts --to 120",
 				Flags: flags(append(machine, to, &cli.StringFlag{Name: "collection",
 					Usage: "search only the collection `NAME`", DefaultText: "all"})...),
@@ -123,7 +123,7 @@ func New(env connect.Env) *cli.Command {
 			newExplain(env),
 			newUndo(env),
 			newAudit(env),
-			newPurge(env.Advising()),
+			newPurge(env),
 		},
 	}
 }

@@ -222,7 +222,7 @@ func (n *namer) close() {
 	case why != errLargeState && why != errNoBase && why != errNotLua:
 		why = fmt.Errorf("the replay has failed (%w)", why)
 	}
-	command := "raft-client log explain"
+	command := "tidelock log explain"
 	if path := o.source.Path(); path != "" {
 		command = "tidelock log explain " + quote.Path(path)
 	}

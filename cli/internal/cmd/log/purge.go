@@ -46,9 +46,9 @@ func newPurge(env connect.Env) *cli.Command {
 			"nothing before now can be undone. It reaches neither backups nor the disks of former\n" +
 			"members. Without --confirm, it only prints what it would remove. The exit code is 1\n" +
 			"unless all replicas have done it; the command can be repeated.\n\n" +
-			"  raft-client log purge\n" +
-			"  raft-client log purge --on-machine shop --confirm\n" +
-			"  raft-client log purge --all --confirm",
+			"  tidelock log purge\n" +
+			"  tidelock log purge --on-machine shop --confirm\n" +
+			"  tidelock log purge --all --confirm",
 		Flags: append(connect.AnyNodeFlags(), connect.MachineFlag(),
 			&cli.BoolFlag{Name: "all", DisableDefaultText: true, Usage: "purge all machines"},
 			&cli.BoolFlag{Name: "confirm", DisableDefaultText: true, Usage: "remove it for good"},
@@ -116,7 +116,7 @@ func (p purger) machines(ctx context.Context) ([]purgedMachine, error) {
 		for _, g := range d.Groups {
 			m := purgedMachine{Name: g.Name, Replicas: []purgedReplica{}}
 			if g.State != directory.Ready {
-				m.Error = fmt.Sprintf("its state is %s; see raft-client machine list", g.State)
+				m.Error = fmt.Sprintf("its state is %s; see tidelock machine list", g.State)
 			}
 			list = append(list, m)
 		}
@@ -192,7 +192,7 @@ func replicasOf(ctx context.Context, o connect.Options) ([]purgedReplica, error)
 		}
 	}
 	if len(list) == 0 {
-		return list, errors.New("no reachable node knows the members; see raft-client cluster why")
+		return list, errors.New("no reachable node knows the members; see tidelock cluster why")
 	}
 	return list, nil
 }

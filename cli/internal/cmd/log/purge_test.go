@@ -29,7 +29,7 @@ func TestPurgeNamesOneCommandForAllDeadLearners(t *testing.T) {
 	moved := withFormer([]purgedReplica{{Node: 6, keepers: []core.NodeID{1, 3, 6}}})
 	var b strings.Builder
 	purged{Machines: []purgedMachine{{Replicas: silent}, {Replicas: moved}}}.printRemoval(&b)
-	if want := "run raft-client cluster remove 1 3 5\n"; !strings.HasSuffix(b.String(), want) {
+	if want := "run tidelock cluster remove 1 3 5\n"; !strings.HasSuffix(b.String(), want) {
 		t.Errorf("got %q, want %q", &b, want)
 	}
 }

@@ -136,7 +136,7 @@ func (p purged) printRemoval(w io.Writer) {
 	if len(gone) == 0 {
 		return
 	}
-	fmt.Fprint(w, "note: if the disks of these nodes are destroyed, run raft-client cluster remove")
+	fmt.Fprint(w, "note: if the disks of these nodes are destroyed, run tidelock cluster remove")
 	for _, id := range slices.Sorted(maps.Keys(gone)) {
 		fmt.Fprint(w, " ", id)
 	}

@@ -46,10 +46,10 @@ func newUndo(env connect.Env) *cli.Command {
 			"push has migrated or converted come back after script rollback.\n" +
 			"SOURCE has the entries that the cluster no longer retains: the URL of scheduled\n" +
 			"backups that archive the log, or the data directory of a stopped node.\n\n" +
-			"  raft-client log undo 1090\n" +
-			"  raft-client log undo 1090 --confirm\n" +
-			"  raft-client log undo s3://bucket/prefix 1090 --confirm\n" +
-			"  raft-client log undo 1090-1400 --command del_prefix --by ann --skip-changed --confirm",
+			"  tidelock log undo 1090\n" +
+			"  tidelock log undo 1090 --confirm\n" +
+			"  tidelock log undo s3://bucket/prefix 1090 --confirm\n" +
+			"  tidelock log undo 1090-1400 --command del_prefix --by ann --skip-changed --confirm",
 		Flags: flags(
 			&cli.GenericFlag{Name: "command", DefaultText: "all", Value: new(once),
 				Usage: "undo only the calls of this `FUNCTION` or route"},
@@ -198,7 +198,7 @@ func (u *undoing) export(name string, before core.Index) string {
 		name, first = u.undo.Earlier(name)
 	}
 	before, name = max(cmp.Or(before, first), 2), cmp.Or(name, "COLLECTION")
-	command := fmt.Sprintf("raft-client export %s %s --before %d", quote.Shell(name),
+	command := fmt.Sprintf("tidelock export %s %s --before %d", quote.Shell(name),
 		quote.Path(fmt.Sprintf("%s-before-%d.jsonl", name, before)), before)
 	if _, ok := spanOf(u.spans, before-1, before); !ok && before < u.selection.From {
 		return fmt.Sprintf("This log lacks the push in entry %d. With the URL of an archive that has "+
@@ -268,12 +268,12 @@ func (u *undoing) nothingToUndo(plan rerun.Plan) error {
 			"entries since", h.From)
 	}
 	if len(plan.Pushes) > 0 {
-		message += "; raft-client script rollback takes back a push"
+		message += "; tidelock script rollback takes back a push"
 	} else if s.Command != "" || s.User != "" {
-		message += fmt.Sprintf("; this lists the functions and the users: raft-client log show "+
+		message += fmt.Sprintf("; this lists the functions and the users: tidelock log show "+
 			"--from %d --to %d%s%s", s.From, s.To, u.source.Suffix(), u.suffix)
 	} else if s.From == s.To {
-		message += fmt.Sprint("; see raft-client log explain ", s.From, u.pastSuffix())
+		message += fmt.Sprint("; see tidelock log explain ", s.From, u.pastSuffix())
 	}
 	return &core.Failure{Code: "not_found", Message: message}
 }

@@ -139,7 +139,7 @@ func (u *undoing) printNotUndone(w io.Writer, p rerun.Plan) {
 		fmt.Fprintf(w, "cannot be undone: %s\n", lasting)
 	}
 	for _, o := range p.Omitted {
-		quote.Fprintf(w, "cannot be undone: %s\n", u.Advised(u.omitted(o)))
+		quote.Fprintf(w, "cannot be undone: %s\n", u.omitted(o))
 	}
 }
 
@@ -167,7 +167,7 @@ func (p *undone) Text(w io.Writer) error {
 		fmt.Fprintf(&b, "an earlier run had restored %s\n", counted(p.Earlier, "row"))
 	}
 	if p.Restored > 0 {
-		fmt.Fprintln(&b, p.run.Advised(p.run.takeBack(p.Plan)))
+		fmt.Fprintln(&b, p.run.takeBack(p.Plan))
 	}
 	fmt.Fprintf(&b, "OK restored=%d skipped=%d kept=%d", p.Restored-p.Lapsed, p.Changed, p.Kept)
 	if p.Lapsed > 0 {
@@ -187,5 +187,5 @@ func (u *undoing) takeBack(p rerun.Plan) string {
 	if p.Resumed != 0 {
 		what = "the steps since the last other undo"
 	}
-	return fmt.Sprintf("to take %s back: raft-client log undo %s%s", what, own, u.suffix)
+	return fmt.Sprintf("to take %s back: tidelock log undo %s%s", what, own, u.suffix)
 }

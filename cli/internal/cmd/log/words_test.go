@@ -109,7 +109,7 @@ func TestShowWorksWithoutAReplay(t *testing.T) {
 	t.Run("before the snapshot", func(t *testing.T) {
 		dir := l.Dir(logtest.Layout{Snapshot: 26, Compact: 20})
 		wantUnnamed(t, dir, "log show DIR", "for 2 entries, as the node has no earlier snapshot")
-		wantUnnamed(t, dir, "log show --target 2", "raft-client log explain 24")
+		wantUnnamed(t, dir, "log show --target 2", "tidelock log explain 24")
 		if _, out := run(dir, "log show DIR"); !strings.Contains(out, "(timer) report") {
 			t.Errorf("the later entries have no names: %s", out)
 		}

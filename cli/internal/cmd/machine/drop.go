@@ -52,7 +52,7 @@ func watchDrop(ctx context.Context, warnings io.Writer, to dropper, name string)
 		}
 		if down := awaitedNodes(d, name); down != nil {
 			quote.Fprintf(warnings, "warning: the drop waits for nodes that are down; start them, or if "+
-				"they are gone for good, run raft-client cluster remove %s\n",
+				"they are gone for good, run tidelock cluster remove %s\n",
 				strings.ReplaceAll(joined(down), ",", " "))
 			return
 		}

@@ -24,8 +24,8 @@ func newDescribe(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "describe", Usage: "print the replicas of a machine", ArgsUsage: "NAME",
 		Description: "Prints the state of a machine, and a row for each replica. For its commands and\n" +
-			"queries, see raft-client describe --on-machine NAME.\n\n" +
-			"  raft-client machine describe shop",
+			"queries, see tidelock describe --on-machine NAME.\n\n" +
+			"  tidelock machine describe shop",
 		Flags: connect.AnyNodeFlags(),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
 			all, d, err := read(c.Context, o)
@@ -342,7 +342,7 @@ func (m machine) printNodes(w io.Writer) {
 				r.Node, core.DefaultMachine)
 		}
 		if r.Drained {
-			fmt.Fprintf(w, "node %d is drained, until raft-client cluster drain %[1]d --cancel\n", r.Node)
+			fmt.Fprintf(w, "node %d is drained, until tidelock cluster drain %[1]d --cancel\n", r.Node)
 		}
 	}
 }

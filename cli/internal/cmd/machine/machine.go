@@ -32,9 +32,9 @@ func New(env connect.Env) *cli.Command {
 		Description: "A cluster starts with one machine, named default. Each additional machine has\n" +
 			"its own script, state and log, on some of the nodes. Other commands choose it with\n" +
 			"--on-machine.\n\n" +
-			"  raft-client machine create shop --script shop.lua\n" +
-			"  raft-client call restock apple 5 --on-machine shop\n" +
-			"  raft-client machine list",
+			"  tidelock machine create shop --script shop.lua\n" +
+			"  tidelock call restock apple 5 --on-machine shop\n" +
+			"  tidelock machine list",
 		Subcommands: []*cli.Command{
 			newCreate(env), newList(env), newDescribe(env),
 			takingPatterns(newSet(env)), newDrop(env), newRestore(env),
@@ -50,9 +50,9 @@ func newCreate(env connect.Env) *cli.Command {
 			"with a letter.\n\n" +
 			"With --like, it gets the running script of another machine, and by default its size\n" +
 			"limit and number of replicas, but none of its data. That command can be repeated.\n\n" +
-			"  raft-client machine create tenant-7 --like tenant-template\n" +
-			"  raft-client machine create shop --script shop.lua\n" +
-			"  raft-client machine create locks --script kv --replicas 5 --max-size 1GiB",
+			"  tidelock machine create tenant-7 --like tenant-template\n" +
+			"  tidelock machine create shop --script shop.lua\n" +
+			"  tidelock machine create locks --script kv --replicas 5 --max-size 1GiB",
 		Flags: append(connect.DirectoryFlags(defaultWait), replicasFlag(), &cli.StringFlag{
 			Name: "script", Usage: "Lua `FILE` of the machine, or kv or redis",
 		}, &cli.StringFlag{
@@ -211,7 +211,7 @@ func newDrop(env connect.Env) *cli.Command {
 			"The command waits until a majority of the replicas is deleted. Nodes that are down delete\n" +
 			"theirs when they return. It refuses a machine that a restored cluster still lacks;\n" +
 			"--unrestored gives up such a machine.\n\n" +
-			"  raft-client machine drop shop --confirm shop",
+			"  tidelock machine drop shop --confirm shop",
 		Flags: append(connect.DirectoryFlags(defaultWait), &cli.StringFlag{
 			Name:  "confirm",
 			Usage: "repeat the `NAME` of the machine to confirm; required",
@@ -263,7 +263,7 @@ func warnOfGrants(ctx context.Context, o connect.Options, name string) {
 		for _, g := range u.Grants {
 			if g.Machine == name {
 				quote.Fprintf(o.Err, "warning: %s keeps the role %v, also for a later machine of that name; "+
-					"end it with raft-client role revoke\n", u.Name, g)
+					"end it with tidelock role revoke\n", u.Name, g)
 			}
 		}
 	}

@@ -23,7 +23,7 @@ func parseNodes(c *cli.Context) (*[]core.NodeID, error) {
 		number, err := strconv.ParseUint(strings.TrimSpace(word), 10, 64)
 		id := core.NodeID(number)
 		if err != nil || id == 0 {
-			return nil, exit.Usagef("--nodes: %.80q is not the id of a node, as raft-client cluster "+
+			return nil, exit.Usagef("--nodes: %.80q is not the id of a node, as tidelock cluster "+
 				"members shows it", word)
 		}
 		if slices.Contains(ids, id) {

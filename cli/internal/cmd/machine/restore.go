@@ -52,14 +52,14 @@ func newRestore(env connect.Env) *cli.Command {
 			"cluster snapshot save --all or from scheduled backups, each with its number of\n" +
 			"replicas, or at most --replicas. It changes no existing machine, and can be repeated.\n" +
 			"After an interrupted tidelock restore, a URL stands for the moment of that restore.\n\n" +
-			"  raft-client cluster snapshot save shop.snap --on-machine shop\n" +
-			"  raft-client machine restore shop-copy shop.snap\n" +
-			"  raft-client machine restore tenant-1 tenant-1.snap --like tenant-template\n" +
-			"  raft-client machine restore shop s3://bucket/prefix\n" +
-			"  raft-client machine restore earlier --before 1207\n" +
-			"  raft-client machine restore shop-noon --of shop --at 2030-01-31T12:00:00Z\n" +
-			"  raft-client machine restore --all monday.tar\n" +
-			"  raft-client machine restore --all s3://bucket/prefix",
+			"  tidelock cluster snapshot save shop.snap --on-machine shop\n" +
+			"  tidelock machine restore shop-copy shop.snap\n" +
+			"  tidelock machine restore tenant-1 tenant-1.snap --like tenant-template\n" +
+			"  tidelock machine restore shop s3://bucket/prefix\n" +
+			"  tidelock machine restore earlier --before 1207\n" +
+			"  tidelock machine restore shop-noon --of shop --at 2030-01-31T12:00:00Z\n" +
+			"  tidelock machine restore --all monday.tar\n" +
+			"  tidelock machine restore --all s3://bucket/prefix",
 		Flags: append(slices.Concat(connect.DirectoryFlags(0), source.Flags(), recorded), &cli.StringFlag{
 			Name:  "of",
 			Usage: "`NAME` of the backed-up machine, if the new one has another",

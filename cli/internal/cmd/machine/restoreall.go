@@ -277,7 +277,7 @@ func (r *restorer) accept(ctx context.Context, m resolve.Machine, g *directory.G
 
 // commandFor returns the command that restores one machine of the source.
 func (r *restorer) commandFor(m resolve.Machine) string {
-	return fmt.Sprintf("raft-client machine restore %s %s", m.Name, r.source)
+	return fmt.Sprintf("tidelock machine restore %s %s", m.Name, r.source)
 }
 
 // find returns the machine with a name, or nil. It waits for the outcome of a creation.

@@ -35,10 +35,10 @@ func newList(env connect.Env) *cli.Command {
 			"REPLICAS are the nodes on which it is placed. Nodes that are down, cut off or drained\n" +
 			"are listed below the table. On a terminal, a long list ends with the number of machines\n" +
 			"that run each version.\n\n" +
-			"  raft-client machine list\n" +
-			"  raft-client machine list 'tenant-*' --sort size --limit 10\n" +
-			"  raft-client machine list --script shop --version '<3'\n" +
-			"  raft-client machine list --state leaderless,degraded --output json",
+			"  tidelock machine list\n" +
+			"  tidelock machine list 'tenant-*' --sort size --limit 10\n" +
+			"  tidelock machine list --script shop --version '<3'\n" +
+			"  tidelock machine list --state leaderless,degraded --output json",
 		Flags: append(connect.AnyNodeFlags(), selectionFlags()...),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {
 			selection, err := parseSelection(c, o.JSON)

@@ -23,10 +23,10 @@ func newSet(env connect.Env) *cli.Command {
 			"deletions go on, also if the state is larger already. With --replicas, the command adds\n" +
 			"or removes replicas while the machine runs, and waits for that. With --nodes, it moves\n" +
 			"the machine to those nodes likewise. A later rebalance may move it again.\n\n" +
-			"  raft-client machine set shop --max-size 512MiB\n" +
-			"  raft-client machine set shop --max-size none\n" +
-			"  raft-client machine set shop --replicas 5\n" +
-			"  raft-client machine set shop --nodes 4,5,6",
+			"  tidelock machine set shop --max-size 512MiB\n" +
+			"  tidelock machine set shop --max-size none\n" +
+			"  tidelock machine set shop --replicas 5\n" +
+			"  tidelock machine set shop --nodes 4,5,6",
 		Flags: append(connect.DirectoryFlags(0), maxSizeFlag("unchanged"), &cli.IntFlag{
 			Name: "replicas", DefaultText: "unchanged", Usage: "odd `NUMBER` of replicas",
 		}, &cli.StringFlag{
@@ -89,7 +89,7 @@ func parseSettings(c *cli.Context, name string) (s client.MachineSettings, err e
 	case !c.IsSet("max-size") && !c.IsSet("replicas") && !c.IsSet("nodes"):
 		return s, exit.Usagef("set needs --max-size, --replicas or --nodes")
 	case name == core.DefaultMachine && (c.IsSet("replicas") || c.IsSet("nodes")):
-		return s, exit.Usagef("every node holds the machine %s; raft-client cluster add and remove "+
+		return s, exit.Usagef("every node holds the machine %s; tidelock cluster add and remove "+
 			"change the nodes", name)
 	case name != core.DefaultMachine && err != nil && !connect.IsPattern(name):
 		return s, exit.Usagef("set: %w%s", err, connect.QuotingHint(name))

@@ -27,7 +27,7 @@ const (
 
 // takingPatterns adds the flags and the help for patterns to the command set.
 func takingPatterns(set *cli.Command) *cli.Command {
-	set.Description += "\n  raft-client machine set 'tenant-*' --max-size 64MiB   # each that matches"
+	set.Description += "\n  tidelock machine set 'tenant-*' --max-size 64MiB   # each that matches"
 	set.Flags = append(set.Flags, fleet.ParallelFlag(), &cli.StringFlag{
 		Name:  args.OnMachine,
 		Usage: "`NAME` of the machine or a pattern, in place of the argument",

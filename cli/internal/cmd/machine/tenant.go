@@ -47,7 +47,7 @@ func warnOfScript(
 		} else {
 			quote.Fprintf(o.Err, "warning: machine %s runs a version %d that its template %s has not run. "+
 				"If that version was rolled back, restore an earlier backup, or, if no version above %d has "+
-				"damaged rows, or migrated them without a function rollback, run raft-client script rollback "+
+				"damaged rows, or migrated them without a function rollback, run tidelock script rollback "+
 				"--to %[4]d --on-machine %[1]s%[5]s\n",
 				m.Name, own.Version, m.Like, back, flags)
 		}

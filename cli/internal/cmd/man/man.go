@@ -44,15 +44,7 @@ func run(o Options) error {
 		return err
 	}
 	commands := program.Walk(o.Programs...)
-	var root *cli.Command
 	for _, c := range commands {
-		if len(c.Path) == 1 {
-			root = c.Command
-		}
-		var text strings.Builder
-		fmt.Fprint(program.Examples(&text, root, root.Name), c.Description)
-		c.Command = new(*c.Command) // programs may share the original
-		c.Description = text.String()
 		file := filepath.Join(o.Dir, strings.Join(c.Path, "-")+".1")
 		if err := os.WriteFile(file, []byte(format(c, o.Version)), 0o644); err != nil {
 			return err

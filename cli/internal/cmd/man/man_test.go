@@ -13,7 +13,7 @@ import (
 )
 
 func TestExamplesNameTheProgramOfThePage(t *testing.T) {
-	dir, get := t.TempDir(), &cli.Command{Name: "get", Description: "  raft-client get x"}
+	dir, get := t.TempDir(), &cli.Command{Name: "get", Description: "  tidelock get x"}
 	group := &cli.Command{Name: "client", Hidden: true, Subcommands: []*cli.Command{get}}
 	if err := run(Options{program.Streams{Out: io.Discard}, dir, "v1", []*cli.Command{
 		{Name: "p", Subcommands: []*cli.Command{get, group}},

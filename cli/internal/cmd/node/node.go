@@ -47,7 +47,7 @@ func (o Options) Command(name string) *cli.Command {
 			"  " + typed + " --id 1 --peers 2,3\n" +
 			"  " + typed + " --id 1 --peers 2=b:9002,3=c:9003 --bind 0.0.0.0 --advertise a:9001\n" +
 			"  " + typed + " --id 1 --script bank.lua --store.wal.segment 16MiB\n" +
-			"  " + typed + " --id 4 --join 1,2,3    (after raft-client cluster add 4 ADDRESS)\n" +
+			"  " + typed + " --id 4 --join 1,2,3    (after tidelock cluster add 4 ADDRESS)\n" +
 			"  " + typed + " --id 1 --config config.ini    (with the nodes and flags of the file)\n\n" +
 			"--peers and --join are only used while the data directory is empty. After that, the\n" +
 			"membership comes from the log.",

@@ -166,7 +166,7 @@ func TestLinesThatCannotBe(t *testing.T) {
 			`64MiB or 2GiB, got "lots"`,
 	} {
 		_, code, text := run(t, line)
-		if code != exit.Usage || text != "raft-node: "+want+"\nTry: raft-node --help\n" {
+		if code != exit.Usage || text != "raft-node: "+want+"\nTry: tidelock node --help\n" {
 			t.Errorf("%s: got code %d, %s\nwant %s", line, code, text, want)
 		}
 	}

@@ -38,7 +38,7 @@ func New(s program.Streams) *cli.Command {
 			"votes and acknowledgements of the node, and the other nodes send it the missing entries.\n" +
 			"Nothing is deleted. If the node is the only voter, use tidelock recover instead.\n\n" +
 			"  tidelock rejoin /var/lib/tidelock/node3\n" +
-			"  raft-node --config /etc/tidelock/tidelock.ini",
+			"  tidelock node --config /etc/tidelock/tidelock.ini",
 		Flags: append([]cli.Flag{program.OutputFlag()}, pluginflags.OfStores()...),
 		Action: func(c *cli.Context) error {
 			json, err := program.WantsJSON(c)
@@ -109,7 +109,7 @@ func printMachines(w io.Writer, dir string, r datadir.Rejoined) error {
 	}
 	if b.Len() > 0 {
 		b.WriteString("each votes again once it has caught up. For a machine that has no majority " +
-			"without it: raft-client cluster recover --on-machine NAME --plan\n")
+			"without it: tidelock cluster recover --on-machine NAME --plan\n")
 	}
 	if len(r.Alone) > 0 {
 		quote.Fprintf(&b, "warning: only this node may have the last writes to %s. If the cluster has "+

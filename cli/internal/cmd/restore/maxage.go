@@ -27,6 +27,6 @@ func checkAge(s *plannedState, limit time.Duration) error {
 	if limit == 0 || age <= limit {
 		return nil
 	}
-	return exit.Mark(fmt.Errorf("the newest state is %v old, and --max-age is %v: see raft-client "+
+	return exit.Mark(fmt.Errorf("the newest state is %v old, and --max-age is %v: see tidelock "+
 		"cluster why", age.Round(time.Second), limit), exit.ErrUnhealthy)
 }

@@ -178,7 +178,7 @@ func (r online) restoreNamed(
 	}
 	serving, silent, err := r.awaitServing(ctx, to, rec)
 	if err == nil && len(silent) > 0 {
-		err = exit.Mark(fmt.Errorf("the machines are restored, but %s do not serve; raft-client cluster "+
+		err = exit.Mark(fmt.Errorf("the machines are restored, but %s do not serve; tidelock cluster "+
 			"why says why", datadir.Some(silent)), client.ErrUnavailable)
 	}
 	return serving, err

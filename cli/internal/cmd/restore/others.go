@@ -15,7 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-// defaultNodes is the number of nodes on this host that raft-client asks without --endpoints.
+// defaultNodes is the number of nodes on this host that tidelock asks without --endpoints.
 const defaultNodes = 3
 
 // others are the machines that belong to a backup of the default machine, and where they are.
@@ -56,7 +56,7 @@ func (rest others) all() []string {
 func (rest others) print(w io.Writer, c server.Config, listed []string, resetsTime bool) {
 	if rest.source == "" && len(listed) > 0 {
 		quote.Fprintf(w, "the backup does not have the other machines (%s), as one of cluster snapshot "+
-			"save --all would; when all nodes run, for each: raft-client machine restore NAME FILE\n",
+			"save --all would; when all nodes run, for each: tidelock machine restore NAME FILE\n",
 			datadir.Some(listed))
 	}
 	if len(rest.lacks) > 0 {
@@ -75,11 +75,11 @@ func (rest others) print(w io.Writer, c server.Config, listed []string, resetsTi
 	if resetsTime {
 		flags += " --reset-time"
 	}
-	fmt.Fprintf(w, "  raft-client machine restore --all %s --cluster %s%s\n", rest.source,
+	fmt.Fprintf(w, "  tidelock machine restore --all %s --cluster %s%s\n", rest.source,
 		quote.Shell(c.Cluster), flags)
 }
 
-// endpointFlag returns the flag that leads raft-client to the node, or nothing if its defaults do.
+// endpointFlag returns the flag that leads tidelock to the node, or nothing if its defaults do.
 // With TLS it needs a context or a configuration file anyway, which the flag would disable.
 func endpointFlag(c server.Config) string {
 	host, port, err := net.SplitHostPort(c.APIListen)

@@ -16,7 +16,7 @@ func TestCommandForTheOthersIsReadyToRun(t *testing.T) {
 		var out strings.Builder
 		rest := others{source: quote.Shell("/a b.tar"), names: []string{"shop"}}
 		rest.print(&out, server.Config{Cluster: "new", APIListen: listen}, nil, false)
-		want := "\n  raft-client machine restore --all '/a b.tar' --cluster new" + endpoints + "\n"
+		want := "\n  tidelock machine restore --all '/a b.tar' --cluster new" + endpoints + "\n"
 		if !strings.HasSuffix(out.String(), want) {
 			t.Errorf("%s: got %s, want %s", listen, &out, want)
 		}

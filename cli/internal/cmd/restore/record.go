@@ -103,8 +103,8 @@ func (r *record) sources() (all []resolve.Machine) {
 	}
 	for _, lack := range r.Lacks {
 		all = append(all, resolve.Machine{Machine: backupset.Machine{Name: lack.Name}, Lack: fmt.Errorf(
-			"%s; restore it from another backup by raft-client machine restore, or give it up by "+
-				"raft-client machine drop %s --unrestored --confirm %[2]s", lack.Reason, lack.Name)})
+			"%s; restore it from another backup by tidelock machine restore, or give it up by "+
+				"tidelock machine drop %s --unrestored --confirm %[2]s", lack.Reason, lack.Name)})
 	}
 	return all
 }

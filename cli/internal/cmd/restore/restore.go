@@ -259,7 +259,7 @@ func (o Options) warn(r datadir.Restored) {
 	}
 	if r.SetBack > 2*core.MaxClockError {
 		quote.Fprintf(o.Err, "the time of the log is set back by %v, but timers keep their dates. "+
-			"When all nodes run, for each schedule in raft-client timers list: raft-client timers "+
+			"When all nodes run, for each schedule in tidelock timers list: tidelock timers "+
 			"skip NAME\n", r.SetBack.Round(time.Second))
 	}
 }

@@ -153,7 +153,7 @@ func (r *rollout) adviseOnGoingBack(o connect.Options) {
 		return
 	}
 	flag, _ := u.undo()
-	fmt.Fprintf(o.Err, "to go back, run: raft-client script rollback %s %d --on-machine %s%s%s\n",
+	fmt.Fprintf(o.Err, "to go back, run: tidelock script rollback %s %d --on-machine %s%s%s\n",
 		flag, base, quote.Shell(o.Pattern), fleet.ExceptSuffix(r.except), r.flags)
 	if highest > base {
 		fmt.Fprintf(o.Err, "that also undoes the push of version %d, which has not finished; if that "+

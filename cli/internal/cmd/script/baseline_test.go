@@ -65,7 +65,7 @@ func TestFailedFixReachesNoFurtherMachine(t *testing.T) {
 					got := f.deploy(shop(version, c.bug))
 					f.wantVersions(got, exit.Unhealthy, want)
 					if strings.Contains(got.Err, "to go back") || version == 4 {
-						wantText(f.t, got.Err, "to go back, run: raft-client script rollback --to 1 ", 1)
+						wantText(f.t, got.Err, "to go back, run: tidelock script rollback --to 1 ", 1)
 						wantText(f.t, got.Err, "has not finished", min(version-2, 1))
 					}
 					pause(f.t.Context(), 10*time.Second)

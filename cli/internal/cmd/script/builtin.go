@@ -71,7 +71,7 @@ func (s session) withRemedy(ctx context.Context, src scripting.Source, why error
 	// The message is replicated, and so never changes.
 	if ok && f.Code == scripting.Refused && strings.Contains(f.Message, "the one that runs is") {
 		return &core.Failure{Code: f.Code, Message: f.Message + ". To run the new script beside the " +
-			"running one, use raft-client machine create. A script of another name can replace the " +
+			"running one, use tidelock machine create. A script of another name can replace the " +
 			"running one only if the machine has never stored a row"}
 	}
 	if !ok || f.Code != scripting.Version {

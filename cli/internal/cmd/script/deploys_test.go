@@ -269,7 +269,7 @@ func (w *world) run(cutAt int, words ...string) connecttest.Outcome {
 	}
 	scripts, rows, worked := w.state(false), w.state(true), w.worked
 	got := w.Run(ctx, New, words...)
-	w.tell("$ raft-client %s\n%.2000s%sexit code %d", strings.Join(words, " "), got.Out, got.Err,
+	w.tell("$ tidelock %s\n%.2000s%sexit code %d", strings.Join(words, " "), got.Out, got.Err,
 		got.Code)
 	if slices.Contains(words, "--plan") || words[1] == "push" && got.Code == exit.Refused {
 		if w.state(false) != scripts || w.worked == worked && w.state(true) != rows {

@@ -8,10 +8,10 @@ import (
 
 func TestHintOfAWarningNamesTheMachine(t *testing.T) {
 	for _, c := range []struct{ machine, warning, suffix string }{
-		{"m", "see raft-client timers list", " --on-machine m"},
-		{"m", "see raft-client calls list", " --on-machine m"},
+		{"m", "see tidelock timers list", " --on-machine m"},
+		{"m", "see tidelock calls list", " --on-machine m"},
 		{"m", "the schedule ends", ""},
-		{"", "see raft-client timers list", ""},
+		{"", "see tidelock timers list", ""},
 	} {
 		got := withMachine(c.warning, connect.Options{OnMachine: c.machine})
 		if want := c.warning + c.suffix; got != want {

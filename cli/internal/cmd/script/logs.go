@@ -33,8 +33,8 @@ func logsCommand(env connect.Env) *cli.Command {
 		ArgsUsage: "[FUNCTION]",
 		Description: "Collects the lines from all replicas, and prints each once. With --output json,\n" +
 			"each is an object on a line of its own.\n\n" +
-			"  raft-client script logs --follow\n" +
-			"  raft-client script logs buy --errors",
+			"  tidelock script logs --follow\n" +
+			"  tidelock script logs buy --errors",
 		Flags: append(connect.QueryFlags(),
 			&cli.BoolFlag{Name: "follow", Usage: "keep printing new lines until interrupted"},
 			&cli.BoolFlag{Name: "errors", Usage: "leave out the lines of print"}),

@@ -41,8 +41,8 @@ func checkCommand(env connect.Env) *cli.Command {
 		Description: "Pushes a script in an entry that always rolls back. Commands wait while its\n" +
 			"function migrate runs. Prints the steps and the memory that migrate used, and the number of\n" +
 			"items in each collection before and after.\n\n" +
-			"  raft-client script check shop.lua\n" +
-			"  raft-client script check shop.lua --on-machine 'tenant-*'",
+			"  tidelock script check shop.lua\n" +
+			"  tidelock script check shop.lua --on-machine 'tenant-*'",
 		Flags: append(connect.MachineFlags(), forceFlag(), fleet.ParallelFlag(), skipChecksFlag(),
 			fleet.ExceptFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
@@ -71,11 +71,11 @@ func pushCommand(env connect.Env) *cli.Command {
 			"With a pattern, it plans on all machines that match, and pushes in growing waves until\n" +
 			"one fails, or has more failed calls that are no fail of the script. It skips machines\n" +
 			"that run FILE, so it can be repeated.\n\n" +
-			"  raft-client script push kv\n" +
-			"  raft-client script push shop.lua\n" +
-			"  raft-client script push shop.lua --on-machine 'tenant-*' --strict\n" +
-			"  raft-client script push shop.lua --replay 1h\n" +
-			"  raft-client script push shop.lua --plan",
+			"  tidelock script push kv\n" +
+			"  tidelock script push shop.lua\n" +
+			"  tidelock script push shop.lua --on-machine 'tenant-*' --strict\n" +
+			"  tidelock script push shop.lua --replay 1h\n" +
+			"  tidelock script push shop.lua --plan",
 		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{planFlag(), forceFlag(), &cli.BoolFlag{
 			Name: "wait", Usage: "wait until all rows are converted, and show the progress",
 		}, &cli.BoolFlag{

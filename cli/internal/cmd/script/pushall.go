@@ -43,7 +43,7 @@ type pushing struct {
 func (p *pushing) run(ctx context.Context, o PushOptions, r *rollout) error {
 	p.noted = new(sync.Map)
 	r.isPlan, r.waits, r.waitLimit = o.Plan, o.Wait, o.waitLimit
-	r.command = "raft-client script push " + quote.Path(o.File)
+	r.command = "tidelock script push " + quote.Path(o.File)
 	p.rollout, p.hash = r, hashOf(p.src)
 	p.nodes = fleet.Once(func() ([]diagnose.Node, error) { return o.AskAll(ctx) })
 	p.archive = newArchive(o.Options, r)

@@ -243,7 +243,7 @@ func (r *replayed) writeGroups(b *strings.Builder) {
 		indent := strings.Repeat(" ", width+4)
 		quote.Fprintf(b, "  %s  %s  %s\n", fmt.Sprintf("%*d", width, g.Calls), g.Function, g.Summary())
 		quote.Fprintf(b, "%s%s\n", indent, g.Example[0])
-		quote.Fprintf(o.Advice(b), "%sraft-client log explain%s %d --script %s%s\n", indent,
+		quote.Fprintf(b, "%stidelock log explain%s %d --script %s%s\n", indent,
 			o.source.Suffix(), g.Index, quote.Path(o.file), o.suffix)
 	}
 	if n := len(r.Groups) - maxGroups; n > 0 {

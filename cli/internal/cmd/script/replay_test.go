@@ -47,7 +47,7 @@ func runLine(t *testing.T, line string) (exit.Code, string) {
 // replayTill compares the script, with one text replaced, with the log of a directory.
 func replayTill(t *testing.T, dir, old, text, flags string) (exit.Code, string) {
 	path := script(t, strings.Replace(tillScript, old, text, 1))
-	return runLine(t, "raft-client script push "+path+" "+dir+" "+flags)
+	return runLine(t, "tidelock script push "+path+" "+dir+" "+flags)
 }
 
 func TestReplayReportsTheCallsThatDiffer(t *testing.T) {
@@ -57,7 +57,7 @@ func TestReplayReportsTheCallsThatDiffer(t *testing.T) {
 30 calls ran again; 3 differ. Nothing was pushed.
   3  sell  sales.large
      sales\[10\].large: false -> true
-     (raft-client log explain \S+ 12 --script \S+)
+     (tidelock log explain \S+ 12 --script \S+)
 Compared: entries 3 to 32, since 2030-01-01T00:01:00Z.*
 Never ran: refund.
 Queries are not in the log, so they were not compared.

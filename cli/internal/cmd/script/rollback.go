@@ -27,9 +27,9 @@ func rollbackCommand(env connect.Env) *cli.Command {
 			"With a pattern, --to or --to-language is required. Machines that are not above that\n" +
 			"version stay as they are, and a failure does not stop the others. Templates go back\n" +
 			"last, and only if no other machine has failed.\n\n" +
-			"  raft-client script rollback --plan\n" +
-			"  raft-client script rollback\n" +
-			"  raft-client script rollback --to 3 --on-machine 'tenant-*'",
+			"  tidelock script rollback --plan\n" +
+			"  tidelock script rollback\n" +
+			"  tidelock script rollback --to 3 --on-machine 'tenant-*'",
 		Flags: append(append(connect.MachineFlags(), targetFlags()...), &cli.BoolFlag{
 			Name: "skip-function", EnvVars: []string{"RAFT_SKIP_FUNCTION"},
 			Usage: "do not call the function rollback, for example because it fails",
@@ -49,7 +49,7 @@ func rollback(c *cli.Context, o connect.Options) error {
 	}
 	if target.flags == "" && o.Pattern != "" {
 		return exit.Usagef("with a pattern, rollback needs --to VERSION, so that no machine goes back " +
-			"too far; raft-client machine list shows the versions")
+			"too far; tidelock machine list shows the versions")
 	}
 	r.isPlan = c.Bool("plan")
 	return target.run(c.Context, o)

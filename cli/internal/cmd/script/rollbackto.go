@@ -67,7 +67,7 @@ func parseTarget(c *cli.Context, r *rollout) (*rollingBack, error) {
 func (b *rollingBack) run(ctx context.Context, o connect.Options) error {
 	r := b.rollout
 	b.archive = newArchive(o, r)
-	r.isRollback, r.needsScript, r.command = true, true, "raft-client script rollback"+b.flags
+	r.isRollback, r.needsScript, r.command = true, true, "tidelock script rollback"+b.flags
 	r.isOfOne = b.version != math.MaxInt64
 	return r.run(ctx, o, func() (operation, error) { return b, nil })
 }

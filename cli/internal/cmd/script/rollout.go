@@ -203,7 +203,7 @@ func (r *rollout) runByName(
 				return err
 			}
 		} else if c.converts > 0 {
-			fmt.Fprintf(o.Err, "rows to convert in the background: %d; raft-client script show prints "+
+			fmt.Fprintf(o.Err, "rows to convert in the background: %d; tidelock script show prints "+
 				"the progress\n", c.converts)
 		}
 		return r.printInstalled(o, c.withNotes(result))
@@ -447,7 +447,7 @@ func (r *rollout) awaitConversions(ctx context.Context, m *fleet.Machine, c *cha
 	if r.waits {
 		return unhealthy(ctx, m, c.awaitConversionsFor(ctx, r.waitLimit))
 	}
-	fmt.Fprintln(c.options.Err, "note: rows are converted in the background; raft-client script show "+
+	fmt.Fprintln(c.options.Err, "note: rows are converted in the background; tidelock script show "+
 		"prints the progress")
 	return nil
 }

@@ -21,19 +21,18 @@ import (
 
 // New returns the group.
 func New(env connect.Env) *cli.Command {
-	advising := env.Advising()
-	many := advising.TakingPatterns()
+	many := env.TakingPatterns()
 	return &cli.Command{
 		Name: "script", Usage: "show and change the script that the cluster runs",
 		Description: "A new script is an entry of the log: all nodes switch to it at the same\n" +
 			"index.\n\n" +
-			"  raft-client script show\n" +
-			"  raft-client script push shop.lua --plan\n" +
-			"  raft-client script push shop.lua\n" +
-			"  raft-client script rollback\n" +
-			"  raft-client script upgrade",
+			"  tidelock script show\n" +
+			"  tidelock script push shop.lua --plan\n" +
+			"  tidelock script push shop.lua\n" +
+			"  tidelock script rollback\n" +
+			"  tidelock script upgrade",
 		Subcommands: []*cli.Command{showCommand(env), checkCommand(many), pushCommand(many),
-			rollbackCommand(many), cancelCommand(advising), upgradeCommand(many),
+			rollbackCommand(many), cancelCommand(env), upgradeCommand(many),
 			suspectsCommand(env), statsCommand(env), logsCommand(env), eval.New(env)},
 	}
 }

@@ -32,9 +32,9 @@ func showCommand(env connect.Env) *cli.Command {
 			"that script rollback can return to, newest first. After them come indexes that are\n" +
 			"being built, maps whose rows are being converted, and any newer version of a built-in\n" +
 			"machine.\n\n" +
-			"  raft-client script show\n" +
-			"  raft-client script show --source > running.lua\n" +
-			"  raft-client script show --source --version 2 > earlier.lua",
+			"  tidelock script show\n" +
+			"  tidelock script show --source > running.lua\n" +
+			"  tidelock script show --source --version 2 > earlier.lua",
 		Flags: append(connect.QueryFlags(), &cli.BoolFlag{
 			Name: "source", EnvVars: []string{"RAFT_SOURCE"}, Usage: "print only the source of the script",
 		}, &cli.Int64Flag{
@@ -78,7 +78,7 @@ func show(ctx context.Context, o ShowOptions) error {
 		case o.JSON:
 			return connect.PrintJSON(o.Out, running)
 		}
-		return printScript(o.Advice(o.Out), running)
+		return printScript(o.Out, running)
 	})
 }
 
@@ -117,7 +117,7 @@ func printScript(w io.Writer, running answer) error {
 	err := table.Flush()
 	printProgress(w, running)
 	if version, ok := running["available"]; ok {
-		quote.Fprintf(w, "version %v of %v is available: raft-client script push %[2]v\n", version,
+		quote.Fprintf(w, "version %v of %v is available: tidelock script push %[2]v\n", version,
 			running["name"])
 	}
 	return err

@@ -355,13 +355,13 @@ func (j *jump) pushCommand(k keptScript, flag string, isOfAll bool) string {
 		target = j.pattern()
 	}
 	file := fmt.Sprintf("version-%d-%.8s.lua", k.version, k.hash)
-	return fmt.Sprintf("raft-client script show --source --version %d --on-machine %s%s > %s && "+
-		"raft-client script push %[4]s %[6]s --on-machine %[5]s%[3]s",
+	return fmt.Sprintf("tidelock script show --source --version %d --on-machine %s%s > %s && "+
+		"tidelock script push %[4]s %[6]s --on-machine %[5]s%[3]s",
 		k.version, k.machine, j.flags(), file, target, flag)
 }
 
 func (j *jump) rollbackCommand(version int64, target string) string {
-	return fmt.Sprintf("raft-client script rollback --to %d --on-machine %s%s", version, target,
+	return fmt.Sprintf("tidelock script rollback --to %d --on-machine %s%s", version, target,
 		j.flags())
 }
 

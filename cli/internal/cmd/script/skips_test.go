@@ -216,7 +216,7 @@ func TestPushComparesTheHistoriesBelowACommonVersion(t *testing.T) {
 }
 
 func TestRestoredTenantIsAdvisedToGoBackFirst(t *testing.T) {
-	v1, back := app(1, ""), "first run: raft-client script rollback --to 1 --on-machine t-1 "
+	v1, back := app(1, ""), "first run: tidelock script rollback --to 1 --on-machine t-1 "
 	for name, c := range map[string]struct {
 		own        []string
 		next, want string
@@ -330,8 +330,8 @@ func TestShowPrintsTheSourceOfAnEarlierVersion(t *testing.T) {
 	}
 	f.mustRun("script", "push", "two.lua", "--on-machine=model")
 	f.mustRun("script", "push", script(t, app(3, "")), "--on-machine=model")
-	err := shell("raft-client script show --source --version 2 --on-machine model > kept.lua && "+
-		"raft-client script push kept.lua --on-machine t-1", f.runWords)
+	err := shell("tidelock script show --source --version 2 --on-machine model > kept.lua && "+
+		"tidelock script push kept.lua --on-machine t-1", f.runWords)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,8 +29,8 @@ func statsCommand(env connect.Env) *cli.Command {
 			"as with fail, but not the refusals of a node, such as busy. STEPS is the mean. P50 and\n" +
 			"P99 are times in the machine, without the wait for the log. Nodes keep the counts in\n" +
 			"memory.\n\n" +
-			"  raft-client script stats\n" +
-			"  raft-client script stats --on-machine shop --output json",
+			"  tidelock script stats\n" +
+			"  tidelock script stats --on-machine shop --output json",
 		Flags: connect.QueryFlags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
 			return withSession(o, func(s session) error {

@@ -71,7 +71,7 @@ func (c *change) run(
 		c.meter.Clear()
 		if c.isPrepared && (isPlan || err != nil) {
 			if n, err := c.cancel(context.WithoutCancel(ctx)); err != nil {
-				quote.Fprintf(c.options.Err, "warning: the builds remain; drop them with raft-client script "+
+				quote.Fprintf(c.options.Err, "warning: the builds remain; drop them with tidelock script "+
 					"cancel: %v\n",
 					err)
 			} else if n > 0 && ctx.Err() != nil {
@@ -93,10 +93,10 @@ func (c *change) run(
 	case tried.number("builds") == 0:
 	case tried.number("language") < stepsLanguage:
 		fmt.Fprintln(c.options.Err, "warning: commands wait while the new orders are sorted; after "+
-			"raft-client script upgrade, they are built in steps")
+			"tidelock script upgrade, they are built in steps")
 	case isPlan && tried["building"] == true:
 		err = &core.Failure{Code: scripting.Outdated, Message: "a push or rollback is building " +
-			"indexes, and this plan would drop them; wait for it, or run raft-client script cancel"}
+			"indexes, and this plan would drop them; wait for it, or run tidelock script cancel"}
 	default:
 		err = c.build(ctx)
 	}
@@ -206,7 +206,7 @@ func (c *change) awaitConversionsFor(ctx context.Context, limit time.Duration) e
 	err := c.awaitConversions(ctx)
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("the script is installed, and its rows are still being converted; "+
-			"raft-client script show prints the progress: %w", ctx.Err())
+			"tidelock script show prints the progress: %w", ctx.Err())
 	}
 	return err
 }
@@ -250,7 +250,7 @@ func cancelCommand(env connect.Env) *cli.Command {
 		Description: "A push or a rollback builds new indexes before its entry, while the current\n" +
 			"script keeps running. This command drops them, and the push fails. Use it also after a\n" +
 			"push that was killed, unless you repeat the push, which continues the build.\n\n" +
-			"  raft-client script cancel",
+			"  tidelock script cancel",
 		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
 			return withSession(o, func(s session) error {
@@ -277,7 +277,7 @@ func printProgress(w io.Writer, status answer) {
 	isRunning := func(b answer) bool { return b["complete"] != true }
 	if len(builds) > 0 && !slices.ContainsFunc(builds, isRunning) {
 		fmt.Fprintln(w, "the build is complete and waits for its push or rollback; if that was killed, "+
-			"repeat it, or run raft-client script cancel")
+			"repeat it, or run tidelock script cancel")
 	}
 	for _, c := range status.list("conversions") {
 		quote.Fprintf(w, "converting %v: %v of %v rows\n", c["collection"], c["done"], c["rows"])

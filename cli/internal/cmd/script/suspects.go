@@ -27,7 +27,7 @@ func suspectsCommand(env connect.Env) *cli.Command {
 			"that have null in a list. A script can also store such a null on purpose. A row that\n" +
 			"has lost keys and whose holes were filled since is not found. The rows are read page\n" +
 			"by page, while commands continue. A nested row is followed by the key of its owner.\n\n" +
-			"  raft-client script suspects",
+			"  tidelock script suspects",
 		Flags: connect.QueryFlags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
 			return withSession(o, func(s session) error { return s.listSuspects(c.Context, o) })

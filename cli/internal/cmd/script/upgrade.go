@@ -24,9 +24,9 @@ func upgradeCommand(env connect.Env) *cli.Command {
 			"the newest version on all nodes at the same index of the log, if it loads there. The\n" +
 			"data does not change, and script rollback returns to the previous version. A script\n" +
 			"push switches to the newest version, too.\n\n" +
-			"  raft-client script upgrade --plan\n" +
-			"  raft-client script upgrade --on-machine 'tenant-*'   # in steps, like script push\n" +
-			"  raft-client script upgrade",
+			"  tidelock script upgrade --plan\n" +
+			"  tidelock script upgrade --on-machine 'tenant-*'   # in steps, like script push\n" +
+			"  tidelock script upgrade",
 		Flags: append(append(connect.MachineFlags(), planFlag()), rolloutFlags()...),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
 			r, err := parseRollout(c, common)

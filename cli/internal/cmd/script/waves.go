@@ -181,7 +181,7 @@ func (r *rollout) checkWatched(ctx context.Context, awaitsCalls func() bool) (ok
 			return true, nil
 		case isFinal && isUnchecked:
 			return false, exit.Mark(fmt.Errorf("the health of the new version is unknown: no replica "+
-				"of %s has reported on it; see raft-client cluster why", fleet.Some(silent)),
+				"of %s has reported on it; see tidelock cluster why", fleet.Some(silent)),
 				client.ErrUnavailable)
 		case isFinal || !r.isSuspicious() && !isUnchecked && !awaitsCalls():
 			return true, nil
@@ -315,7 +315,7 @@ func (r *rollout) problems(isFinal bool) map[*fleet.Machine]error {
 		if err != nil && r.skipsChecks { // equal warnings are printed once
 			problems[m] = err
 		} else if err != nil {
-			problems[m] = fmt.Errorf("%w; see raft-client %s --on-machine %s%s", err, look, m.Name, r.flags)
+			problems[m] = fmt.Errorf("%w; see tidelock %s --on-machine %s%s", err, look, m.Name, r.flags)
 		}
 	}
 	return problems
@@ -366,7 +366,7 @@ func (r *rollout) warnOfGaps() {
 	}
 	if !r.isTried {
 		fmt.Fprintf(o.Err, "warning: no call has tried the new version; once calls have come, run: "+
-			"raft-client cluster why%s\n", r.flags)
+			"tidelock cluster why%s\n", r.flags)
 	}
 	var doubts []string
 	for f, s := range r.shares {

@@ -148,7 +148,7 @@ func parse(c *cli.Context, s program.Streams) (Options, error) {
 
 // isTerminal reports whether messages go to a terminal, where a line can be overwritten.
 func isTerminal(s program.Streams) bool {
-	file, ok := program.Plain(s.Err).(*os.File)
+	file, ok := s.Err.(*os.File)
 	if !ok {
 		return false
 	}

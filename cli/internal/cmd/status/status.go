@@ -20,8 +20,8 @@ func New(env connect.Env) *cli.Command {
 			"and the collections that differed. The last line is the earliest state that machine\n"+
 			"restore can replay, and says if that is less than --history. The exit code is 2 if no\n"+
 			"node answers.\n\n"+
-			"  raft-client status\n"+
-			"  raft-client status --output json --target 2",
+			"  tidelock status\n"+
+			"  tidelock status --output json --target 2",
 		run)
 	c.Flags = connect.MachineFlags()
 	return c

@@ -52,8 +52,8 @@ func listCommand(env connect.Env) *cli.Command {
 		Description: "RETRY is when a held timer runs again, or \"push\" once all its retries have\n" +
 			"failed, or \"operator\" for the run of a schedule that has ended by fail. With\n" +
 			"--output json, each timer is a line, with its whole arguments.\n\n" +
-			"  raft-client timers list\n" +
-			"  raft-client timers list remind --held --output json",
+			"  tidelock timers list\n" +
+			"  tidelock timers list remind --held --output json",
 		Flags: append(connect.QueryFlags(), &cli.BoolFlag{Name: "held", Usage: "list only held timers"},
 			&cli.BoolFlag{Name: "skipped", Usage: "list only the skipped times of schedules"}),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, o connect.Options) error {

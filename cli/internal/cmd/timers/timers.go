@@ -41,8 +41,8 @@ func New(env connect.Env) *cli.Command {
 			"error, or fails after it has set a timer. A held timer runs again after 10 s, 1 min, 10\n" +
 			"min and 1 h, and after each push or rollback. The run of a schedule is also held if it\n" +
 			"ends by fail, and then waits for retry or drop.\n\n" +
-			"  raft-client timers list --held\n" +
-			"  raft-client timers retry 1767225600000-812-0",
+			"  tidelock timers list --held\n" +
+			"  tidelock timers retry 1767225600000-812-0",
 		Subcommands: []*cli.Command{
 			listCommand(env), retryCommand(env), dropCommand(env), skipCommand(env),
 		},
@@ -54,8 +54,8 @@ func retryCommand(env connect.Env) *cli.Command {
 		Name: "retry", Usage: "run held timers now", ArgsUsage: "ID...",
 		Description: "A timer that fails again stays held, unless its command refuses it with fail.\n" +
 			"The run of a schedule stays held then too.\n\n" +
-			"  raft-client timers retry 1767225600000-812-0\n" +
-			"  raft-client timers retry --command remind",
+			"  tidelock timers retry 1767225600000-812-0\n" +
+			"  tidelock timers retry --command remind",
 		Flags: append(connect.MachineFlags(), &cli.StringFlag{
 			Name: "command", Usage: "retry all held timers of the command with this `NAME`",
 		}),
@@ -70,9 +70,9 @@ func dropCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "drop", Usage: "delete timers without running their commands", ArgsUsage: "ID...",
 		Description: "A series ends with its timer. The next timer of a schedule cannot be dropped.\n\n" +
-			"  raft-client timers drop 1767225600000-812-0\n" +
-			"  raft-client timers drop --command remind --held\n" +
-			"  raft-client timers drop --command bill --skipped",
+			"  tidelock timers drop 1767225600000-812-0\n" +
+			"  tidelock timers drop --command remind --held\n" +
+			"  tidelock timers drop --command bill --skipped",
 		Flags: append(connect.MachineFlags(), &cli.StringFlag{
 			Name: "command", Usage: "drop all held and pending timers of the command with this `NAME`",
 		}, &cli.BoolFlag{Name: "held", Usage: "with --command, keep the pending timers"},
@@ -92,7 +92,7 @@ func skipCommand(env connect.Env) *cli.Command {
 		Name: "skip", Usage: "skip the overdue times of a schedule", ArgsUsage: "NAME",
 		Description: "This ends the work of a schedule with catch_up, as after a clock\n" +
 			"was far ahead. The times are reported as skipped, and the schedule goes on.\n\n" +
-			"  raft-client timers skip bill",
+			"  tidelock timers skip bill",
 		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
 			data, err := scripting.EncodeCall(reserved.Timers, "skip", c.Args().First())
@@ -110,7 +110,7 @@ func skip(ctx context.Context, o connect.Options, s *connect.Session, data []byt
 	switch f, ok := errors.AsType[*core.Failure](err); {
 	case ok && (f.Code == scripting.UnknownCommand || f.Code == scripting.BadArguments):
 		return &core.Failure{Code: scripting.Refused, Message: "skipping the times of a schedule " +
-			"needs version 9 of the language; see raft-client script upgrade" + connect.MachineSuffix(o)}
+			"needs version 9 of the language; see tidelock script upgrade" + connect.MachineSuffix(o)}
 	case err != nil:
 		return err
 	case o.JSON:
@@ -203,7 +203,7 @@ func command(
 	_, reply, err := s.Ask(ctx, core.RequestCommand, data)
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == scripting.UnknownCommand {
 		return &core.Failure{Code: scripting.Refused, Message: "timers can be retried or dropped from " +
-			"version 8 of the language on; see raft-client script upgrade" + connect.MachineSuffix(o)}
+			"version 8 of the language on; see tidelock script upgrade" + connect.MachineSuffix(o)}
 	}
 	if err != nil {
 		return err

@@ -34,8 +34,8 @@ func New(env connect.Env) *cli.Command {
 		Name: "timezones", Usage: "show and update the rules of time zones",
 		Description: "Each machine has a release of the IANA Time Zone Database, by which its\n" +
 			"schedules and version 2 of the library time compute local times.\n\n" +
-			"  raft-client timezones show\n" +
-			"  raft-client timezones update --all",
+			"  tidelock timezones show\n" +
+			"  tidelock timezones update --all",
 		Subcommands: []*cli.Command{showCommand(env), updateCommand(env)},
 	}
 }
@@ -49,8 +49,8 @@ func showCommand(env connect.Env) *cli.Command {
 		Name: "show", Usage: "print the release of the zone rules in force",
 		Description: "Prints the release, the index of the entry that installed it, and the number\n" +
 			"of zones. The index is 0 for the rules that a machine begins with.\n\n" +
-			"  raft-client timezones show\n" +
-			"  raft-client timezones show --all",
+			"  tidelock timezones show\n" +
+			"  tidelock timezones show --all",
 		Flags: append(connect.MachineFlags(), allFlag()),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, o connect.Options) error {
 			data, _ := scripting.EncodeCall(reserved.TimeZones) // it has no arguments
@@ -66,8 +66,8 @@ func updateCommand(env connect.Env) *cli.Command {
 			"next run of each schedule to its local time. PATH is a directory or a zip file with\n" +
 			"compiled zones. The default is $ZONEINFO, $TZDIR or /usr/share/zoneinfo on this host.\n" +
 			"A zone that PATH lacks keeps its rules.\n\n" +
-			"  raft-client timezones update --all\n" +
-			"  raft-client timezones update zoneinfo.zip --release 2027a",
+			"  tidelock timezones update --all\n" +
+			"  tidelock timezones update zoneinfo.zip --release 2027a",
 		Flags: append(connect.MachineFlags(), allFlag(), &cli.StringFlag{
 			Name: "release", Usage: "`NAME` of the release, if PATH has no tzdata.zi, +VERSION or version",
 		}, &cli.BoolFlag{
@@ -175,7 +175,7 @@ func (r request) sendTo(ctx context.Context, o connect.Options, isOneOfAll bool)
 		switch {
 		case f != nil && (f.Code == scripting.UnknownCommand || f.Code == scripting.UnknownQuery):
 			why := "machine " + machine + " has no zone rules: they need a script in version 9 of the " +
-				"language; see raft-client script upgrade" + connect.MachineSuffix(o)
+				"language; see tidelock script upgrade" + connect.MachineSuffix(o)
 			if !isOneOfAll {
 				return &core.Failure{Code: scripting.Refused, Message: why}
 			}

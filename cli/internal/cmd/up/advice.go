@@ -24,7 +24,7 @@ func (o options) pushCommand(s supervisor.Status) string {
 	if path := filepath.Join(o.resolve(last.From), script); !filepath.IsAbs(script) && exists(path) {
 		script = path
 	}
-	return "raft-client script push " + quote.Shell(script) + " --endpoints " + quote.Shell(s.Address)
+	return "tidelock script push " + quote.Shell(script) + " --endpoints " + quote.Shell(s.Address)
 }
 
 func exists(path string) bool {

@@ -27,29 +27,29 @@ func newAccess(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "access", Usage: "turn access control on and off",
 		Description: "Turns access control on and off, on a running cluster.\n\n" +
-			"  raft-client user add root --role admin\n  raft-client access enable",
+			"  tidelock user add root --role admin\n  tidelock access enable",
 		Subcommands: []*cli.Command{
 			command(env, cli.Command{
 				Name: "enable", Usage: "require credentials from all clients",
 				Description: "Turns access control on. It needs a user with the role admin.\n\n" +
-					"  raft-client access enable",
+					"  tidelock access enable",
 			}, set(access.Enable)),
 			command(env, cli.Command{
 				Name: "disable", Usage: "turn access control off",
 				Description: "Turns access control off. Users and tokens are kept.\n\n" +
-					"  raft-client access disable --user root --password-file root.txt",
+					"  tidelock access disable --user root --password-file root.txt",
 			}, set(access.Disable)),
 			command(env, cli.Command{
 				Name: "status", Usage: "print whether access control is on, and your user",
 				Description: "Prints whether access control is on, and the user of your credentials.\n\n" +
-					"  raft-client access status --token-file shop.token",
+					"  tidelock access status --token-file shop.token",
 			}, printIdentity),
 			{
 				Name: "recover", Usage: "regain access without admin credentials", ArgsUsage: "DIR",
 				Description: "Writes a token into the data directory of a node, which may be running.\n" +
 					"For 15 minutes, that node accepts it as an admin token. Run it as the owner of\n" +
 					"DIR.\n\n" +
-					"  raft-client access recover data/node1",
+					"  tidelock access recover data/node1",
 				Flags: []cli.Flag{program.OutputFlag()},
 				Action: connect.LocalAction(1, func(c *cli.Context, asJSON bool) error {
 					return writeRecoveryToken(connect.Options{Env: env, JSON: asJSON}, c.Args().First())
@@ -94,7 +94,7 @@ func writeRecoveryToken(o connect.Options, dir string) error {
 // Text implements connect.Result.
 func (r recovery) Text(w io.Writer) error {
 	_, err := quote.Fprintf(w, "wrote %[1]s, which this node accepts for %.0[2]f minutes or until "+
-		"the file is removed. Next:\n  raft-client user password NAME --token-file %[3]s --endpoints "+
+		"the file is removed. Next:\n  tidelock user password NAME --token-file %[3]s --endpoints "+
 		"ADDRESS_OF_THIS_NODE%[4]s\n", r.File, nodedir.RecoveryTokenTime.Minutes(), quote.Path(r.File),
 		r.flags)
 	return err

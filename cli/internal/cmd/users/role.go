@@ -28,22 +28,22 @@ func newRole(env connect.Env) *cli.Command {
 			"write (read and commands), operate (read, members, backups), admin (all of these,\n" +
 			"scripts and users), gateway (forwarding the names in client certificates) and provision\n" +
 			"(creating and dropping machines with the script of a template).\n\n" +
-			"  raft-client role grant ann write",
+			"  tidelock role grant ann write",
 		Subcommands: []*cli.Command{
 			command(env, cli.Command{
 				Name: "grant", Usage: "grant a role to a user", ArgsUsage: "USER ROLE",
 				Description: "Grants a role to a user: " + roleNames + ".\n\n" +
-					"  raft-client role grant ann write --on 'command:order_*'\n" +
-					"  raft-client role grant shop write --on-machine orders\n" +
-					"  raft-client role grant signup provision --on-machine 'tenant-*' --like template\n" +
-					"  raft-client role grant app read --on 'query:*' --on-machine 'tenant-{tenant}'\n" +
-					"  raft-client role grant cron operate --on cluster:backup --on cluster:status",
+					"  tidelock role grant ann write --on 'command:order_*'\n" +
+					"  tidelock role grant shop write --on-machine orders\n" +
+					"  tidelock role grant signup provision --on-machine 'tenant-*' --like template\n" +
+					"  tidelock role grant app read --on 'query:*' --on-machine 'tenant-{tenant}'\n" +
+					"  tidelock role grant cron operate --on cluster:backup --on cluster:status",
 				Flags: []cli.Flag{onFlag(), machineFlag(), likeFlag()},
 			}, changeRole(access.GrantRole)),
 			command(env, cli.Command{
 				Name: "revoke", Usage: "revoke a role from a user", ArgsUsage: "USER ROLE",
 				Description: "Undoes role grant with the same arguments.\n\n" +
-					"  raft-client role revoke ann write --on 'command:order_*'",
+					"  tidelock role revoke ann write --on 'command:order_*'",
 				Flags: []cli.Flag{onFlag(), machineFlag(), likeFlag()},
 			}, changeRole(access.RevokeRole)),
 		},
@@ -115,7 +115,7 @@ func changeGrants(ctx context.Context, o connect.Options, c access.Change) error
 	}
 	if like := c.Grants[0].Like; like != "" && like != core.DefaultMachine && isMissing(ctx, o, like) {
 		quote.Fprintf(o.Err, "warning: there is no machine %s, so user %s can create no machine until "+
-			"it exists: raft-client machine create %[1]s --script FILE\n", like, c.User)
+			"it exists: tidelock machine create %[1]s --script FILE\n", like, c.User)
 	}
 	return nil
 }

@@ -21,12 +21,12 @@ func newToken(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "token", Usage: "create, list and revoke tokens",
 		Description: "Manages bearer tokens. A token has the roles of its user.\n\n" +
-			"  raft-client token create shop",
+			"  tidelock token create shop",
 		Subcommands: []*cli.Command{
 			command(env, cli.Command{
 				Name: "create", Usage: "create a token and print it", ArgsUsage: "USER",
 				Description: "Prints a new token. The cluster stores only its hash, so it cannot be shown\n" +
-					"again.\n\n  raft-client token create shop --expires 24h",
+					"again.\n\n  tidelock token create shop --expires 24h",
 				Flags: []cli.Flag{&cli.DurationFlag{
 					Name: "expires", Value: defaultLifetime, DefaultText: "2160h, 90 days",
 					Usage: "`TIME` after which the token expires; 0: never",
@@ -34,12 +34,12 @@ func newToken(env connect.Env) *cli.Command {
 			}, createToken),
 			command(env, cli.Command{
 				Name: "list", Usage: "list the tokens",
-				Description: "Lists the IDs of the tokens of all users.\n\n  raft-client token list",
+				Description: "Lists the IDs of the tokens of all users.\n\n  tidelock token list",
 			}, listTokens),
 			command(env, cli.Command{
 				Name: "revoke", Usage: "revoke a token", ArgsUsage: "ID",
 				Description: "Revokes a token, also on open connections and streams.\n\n" +
-					"  raft-client token revoke 3f1c09a7be52",
+					"  tidelock token revoke 3f1c09a7be52",
 			}, func(c *cli.Context, o connect.Options) error {
 				return change(c.Context, o, access.Change{Op: access.RevokeToken, TokenID: c.Args().First()})
 			}),

@@ -22,37 +22,37 @@ import (
 func newUser(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "user", Usage: "add, list and remove users",
-		Description: "Manages the users of a cluster. They take effect after raft-client access\n" +
+		Description: "Manages the users of a cluster. They take effect after tidelock access\n" +
 			"enable.\n\n" +
-			"  raft-client user add ann --role read\n" +
-			"  raft-client user list",
+			"  tidelock user add ann --role read\n" +
+			"  tidelock user list",
 		Subcommands: []*cli.Command{
 			command(env, cli.Command{
 				Name: "add", Usage: "add a user", ArgsUsage: "NAME",
 				Description: "Adds a user. Without --password or --no-password, it reads the password\n" +
 					"from standard input.\n\n" +
-					"  raft-client user add root --role admin\n" +
-					"  raft-client user add shop --role write --no-password",
+					"  tidelock user add root --role admin\n" +
+					"  tidelock user add shop --role write --no-password",
 				Flags: append(passwordFlags(), onFlag(), machineFlag(), likeFlag(), &cli.StringSliceFlag{
 					Name: "role", Usage: "`ROLE` of the user: " + roleNames + "; may be repeated",
 				}),
 			}, withPassword(access.AddUser)),
 			command(env, cli.Command{
 				Name: "list", Usage: "list the users",
-				Description: "Lists the users with their roles and quotas.\n\n  raft-client user list",
+				Description: "Lists the users with their roles and quotas.\n\n  tidelock user list",
 			}, func(c *cli.Context, o connect.Options) error { return o.Print(summaries(c.Context, o)) }),
 			command(env, cli.Command{
 				Name: "password", Usage: "set the password of a user", ArgsUsage: "NAME",
 				Description: "Replaces a password. Users who log in with a password may change their\n" +
 					"own.\n\n" +
-					"  raft-client user password ann",
+					"  tidelock user password ann",
 				Flags: passwordFlags(),
 			}, withPassword(access.SetPassword)),
 			command(env, cli.Command{
 				Name: "quota", Usage: "set a user's quotas on each node", ArgsUsage: "NAME",
 				Description: "Sets the quotas that are named, and keeps the others. 0 means no limit.\n" +
 					"Requests beyond a quota are answered with busy.\n\n" +
-					"  raft-client user quota ann --requests 1000 --bytes 4MiB --connections 16",
+					"  tidelock user quota ann --requests 1000 --bytes 4MiB --connections 16",
 				Flags: []cli.Flag{
 					&cli.Int64Flag{Name: "requests", Usage: "`NUMBER` of requests per second"},
 					&cli.StringFlag{Name: "bytes", Usage: "total `SIZE` of requests in flight"},
@@ -61,7 +61,7 @@ func newUser(env connect.Env) *cli.Command {
 			}, setQuota),
 			command(env, cli.Command{
 				Name: "remove", Usage: "remove a user", ArgsUsage: "NAME",
-				Description: "Removes a user and the user's tokens.\n\n  raft-client user remove ann",
+				Description: "Removes a user and the user's tokens.\n\n  tidelock user remove ann",
 			}, func(c *cli.Context, o connect.Options) error {
 				return change(c.Context, o, access.Change{Op: access.RemoveUser, User: c.Args().First()})
 			}),

@@ -43,11 +43,11 @@ func New(env connect.Env) *cli.Command {
 			"With --keys it prints the changes, put or del, of keys with a prefix. Nodes keep the\n" +
 			"newest changes from the time when keys were first watched. Older changes are printed as\n" +
 			"lost, too. The key-value machine emits no events, so it needs --keys.\n\n" +
-			"  raft-client watch paid\n" +
-			"  raft-client watch --from 120           # all topics, from entry 120 on\n" +
-			"  raft-client watch --from 130.1         # from event 1 of entry 130 on\n" +
-			"  raft-client watch paid --count 1       # wait for one event\n" +
-			"  raft-client watch --keys user:         # '' is all keys",
+			"  tidelock watch paid\n" +
+			"  tidelock watch --from 120           # all topics, from entry 120 on\n" +
+			"  tidelock watch --from 130.1         # from event 1 of entry 130 on\n" +
+			"  tidelock watch paid --count 1       # wait for one event\n" +
+			"  tidelock watch --keys user:         # '' is all keys",
 		Flags: append(connect.MachineFlags(), &cli.StringFlag{
 			Name: "from", EnvVars: []string{"RAFT_FROM"}, DefaultText: "new events only",
 			Usage: "start at the entry `INDEX`, or at its event INDEX.NUMBER",

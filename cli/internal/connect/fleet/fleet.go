@@ -72,7 +72,7 @@ func With(ctx context.Context, o connect.Options, awaits bool, do func(*Fleet) e
 	}
 	if len(f.Machines) == 0 {
 		return o.Report(&core.Failure{Code: "no_machine", Message: fmt.Sprintf("no machine matches %s; "+
-			"raft-client machine list shows the machines", quote.Shell(o.Pattern))}, 0)
+			"tidelock machine list shows the machines", quote.Shell(o.Pattern))}, 0)
 	}
 	err := do(f)
 	if err != nil && !f.hasRun {

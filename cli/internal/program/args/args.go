@@ -1,4 +1,4 @@
-// Package args lets flags stand anywhere on a command line: raft-client put x 2 --target 3.
+// Package args lets flags stand anywhere on a command line: tidelock put x 2 --target 3.
 //
 // The library that parses flags stops at the first argument that is not a flag. So this package
 // sorts the words first: the path of subcommands, the flags, a double hyphen, the arguments. The

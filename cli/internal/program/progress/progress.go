@@ -133,7 +133,7 @@ func (m *Meter) Write(p []byte) (int, error) {
 // draw replaces the line. It is cut to the terminal, because a wrapped line cannot be erased.
 func (m *Meter) draw(line string) {
 	width := defaultWidth
-	if f, ok := program.Plain(m.terminal).(*os.File); ok {
+	if f, ok := m.terminal.(*os.File); ok {
 		if columns, _, err := term.GetSize(int(f.Fd())); err == nil && columns > 0 {
 			width = columns
 		}

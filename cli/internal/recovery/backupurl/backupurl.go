@@ -1,4 +1,4 @@
-// Package backupurl parses the URLs of raft-node --backup and of tidelock restore:
+// Package backupurl parses the URLs of tidelock node --backup and of tidelock restore:
 //
 //	s3://bucket/prefix?every=1h&keep=30&log=on&endpoint=https://host&region=name
 //	file:///directory?every=1h&keep=30&log=on

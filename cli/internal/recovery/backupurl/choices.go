@@ -107,7 +107,7 @@ func errChoose(ctx context.Context, all []*generation, fork time.Time, reason er
 		}
 	}
 	return exit.Usagef("%w; add a file to the URL as below. To find the right history, compare the "+
-		"times of the last backups, and read each state with raft-client query NAME --from URL. Then "+
+		"times of the last backups, and read each state with tidelock query NAME --from URL. Then "+
 		"give the cluster that you keep a new backup URL, and keep all files here: they have its "+
 		"earlier states. Do not go by the order, as a test copy can outgrow the real cluster. The "+
 		"first history %s:%s",

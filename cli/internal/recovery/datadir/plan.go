@@ -179,10 +179,10 @@ func (v *recovery) commands() []string {
 	}
 	list = append(list, v.starts()...)
 	if slices.ContainsFunc(v.Recovery.Survivors, func(s Survivor) bool { return s.Machines != nil }) {
-		list = append(list, "raft-client cluster recover --on-machine '*' --plan, for the "+
+		list = append(list, "tidelock cluster recover --on-machine '*' --plan, for the "+
 			"machines that have lost their majority")
 	}
-	return append(list, "raft-client cluster status")
+	return append(list, "tidelock cluster status")
 }
 
 // starts returns the steps that start the survivors and replace the lost nodes. A directory that
@@ -199,15 +199,15 @@ func (v *recovery) starts() (list []string) {
 	if v.cluster() != defaults.Cluster {
 		name = " --cluster " + quote.Shell(v.cluster())
 	}
-	list = append(list, fmt.Sprintf("raft-node --id %d%s, as it was started before", v.Start, name))
+	list = append(list, fmt.Sprintf("tidelock node --id %d%s, as it was started before", v.Start, name))
 	for _, s := range v.Recovery.Survivors {
 		if s.Node != v.Start {
-			list = append(list, fmt.Sprintf("raft-node --id %d%s --join %s in place of --peers, "+
+			list = append(list, fmt.Sprintf("tidelock node --id %d%s --join %s in place of --peers, "+
 				"otherwise as before", s.Node, name, quote.Shell(fmt.Sprintf("%d=%s", v.Start, start.Addr))))
 		}
 	}
 	for range v.Lost {
-		list = append(list, "raft-client cluster add ID HOST:PORT, with an id that was never used")
+		list = append(list, "tidelock cluster add ID HOST:PORT, with an id that was never used")
 	}
 	return append(list, "with --discover, in place of the lines with --id and cluster add: "+
 		withDiscovery)

@@ -271,8 +271,8 @@ func (r *RestoreRequest) loadFrom(state io.Reader) (machineplugin.Machine, error
 const (
 	// PausedNote is for a state that has Restored.HasCalls.
 	PausedNote = "outgoing requests are paused, so that none is sent twice; check " +
-		"raft-client calls list, then run raft-client calls resume"
+		"tidelock calls list, then run tidelock calls resume"
 	// CallsNote is for a state that was not loaded.
 	CallsNote = "if a restored script makes outgoing requests, they are paused until " +
-		"raft-client calls resume; do not resume them while the original runs"
+		"tidelock calls resume; do not resume them while the original runs"
 )

@@ -53,7 +53,7 @@ func errRecorded(r source.Request, machine string, g *directory.Group) error {
 	}
 	return exit.Usagef("tidelock restore has already chosen the moment, and %s. To restore one "+
 		"machine to another moment, use machine restore NAME with a date and time. For the chosen "+
-		"moment, %s:\n  raft-client machine restore %s", fault, remedy, command)
+		"moment, %s:\n  tidelock machine restore %s", fault, remedy, command)
 }
 
 // checkNoted refuses a relative --at if the nodes have noted the time of an offline restore.
@@ -63,7 +63,7 @@ func (o opener) checkNoted(r source.Request, machine string) error {
 		return nil
 	}
 	return exit.Usagef("this cluster was restored to %s, but a relative --at names another moment "+
-		"each time. For the time of the restore:\n  raft-client machine restore %s %s",
+		"each time. For the time of the restore:\n  tidelock machine restore %s %s",
 		clock(o.Directory.RestoredTo), machine, r.Words(o.noted()))
 }
 
@@ -165,7 +165,7 @@ func (o opener) checkNewest(ctx context.Context, r source.Request, machine strin
 	if err != nil {
 		return err
 	}
-	command := "raft-client machine restore " + machine + " "
+	command := "tidelock machine restore " + machine + " "
 	if ns := o.Directory.RestoredTo; ns != 0 {
 		return exit.Usagef("this cluster was restored to %s, but a URL without --at means the newest "+
 			"state. Choose a moment:\n  for the time of the restore: %s\n  for the newest state: %s",

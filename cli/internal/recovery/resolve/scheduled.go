@@ -112,7 +112,7 @@ func warnOfNewer(
 		}
 		cure := "it has no backup that is as old"
 		if earlier.Name != "" {
-			cure = fmt.Sprintf("for its state of %s, drop it and run: raft-client machine restore %s %s",
+			cure = fmt.Sprintf("for its state of %s, drop it and run: tidelock machine restore %s %s",
 				clock(earlier.Time.UnixNano()), g.Name,
 				quote.Path(backupurl.OfMachine(s, g.Name+"/"+earlier.Name)))
 		}

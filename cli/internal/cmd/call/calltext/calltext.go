@@ -1,5 +1,5 @@
 // Package calltext parses calls of a machine, one per line: in JSON for tidelock run, and in the
-// plain form, such as put x 1, for that command, tidelock dev and raft-client batch.
+// plain form, such as put x 1, for that command, tidelock dev and tidelock batch.
 package calltext
 
 import (

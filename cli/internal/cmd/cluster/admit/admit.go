@@ -35,8 +35,8 @@ func New(env connect.Env) *cli.Command {
 			"cannot tell a new disk from a replacement. After the confirmation they count the\n" +
 			"node's vote until a leader is elected and records the disk in the log. If the node did\n" +
 			"have another disk, acknowledged writes may be lost.\n\n" +
-			"  raft-client cluster why\n" +
-			"  raft-client cluster admit 3",
+			"  tidelock cluster why\n" +
+			"  tidelock cluster admit 3",
 		Flags: connect.Flags(),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			id, err := connect.ParseNode("admit", c.Args().First())
@@ -78,7 +78,7 @@ func run(ctx context.Context, o Options) (outcome, error) {
 	reply, err := c.Do(ctx, client.Request{Kind: core.RequestProbe}) // waits for a leader
 	if err != nil {
 		err = fmt.Errorf("the node is admitted with its new disk, but the cluster has no leader yet "+
-			"(see raft-client cluster why): %w", err)
+			"(see tidelock cluster why): %w", err)
 		return outcome{}, exit.Mark(err, exit.ErrUnhealthy)
 	}
 	return outcome{exit.Node(reply.Leader), reply.Index, admission.Disk, reply.Leader, o.Node}, nil

@@ -37,17 +37,17 @@ var verbs = []verb{
 			"learner with --learner. Ids of removed nodes cannot be used again. The command prints\n" +
 			"how to start the node. The node may be running already. With --wait, a --timeout that\n" +
 			"you give also limits the wait.\n\n" +
-			"  raft-client cluster add 4 10.0.0.4:9004\n" +
-			"  raft-client cluster add 4 10.0.0.4:9004 --learner",
+			"  tidelock cluster add 4 10.0.0.4:9004\n" +
+			"  tidelock cluster add 4 10.0.0.4:9004 --learner",
 		[]cli.Flag{&cli.BoolFlag{Name: "learner", Usage: "keep the node as a non-voting learner"},
 			&cli.BoolFlag{Name: "wait", Usage: "show progress until the node has caught up"}}},
 	{core.ChangePromote, "promote learners to voters", false,
 		"Promotes learners to voters once they have caught up. With --force it does so\n" +
 			"immediately, provided that the disks of a majority are known.\n\n" +
-			"  raft-client cluster promote 4", nil},
+			"  tidelock cluster promote 4", nil},
 	{core.ChangeDemote, "demote voters to learners", false,
 		"Demotes voters to learners, which hold all data but do not count towards a majority.\n\n" +
-			"  raft-client cluster demote 3", nil},
+			"  tidelock cluster demote 3", nil},
 	{core.ChangeRemove, "remove nodes permanently", false,
 		"Removes nodes, which may then be stopped. A leader transfers leadership first. To\n" +
 			"replace a node, add the new one before you remove the old one. A node that has left\n" +
@@ -55,12 +55,12 @@ var verbs = []verb{
 			"The replicas of a running node are moved first. A machine with more replicas than\n" +
 			"nodes remain gets fewer, but at least three. A --timeout on the command line also\n" +
 			"limits the wait. The replicas of a node that is down are rebuilt afterwards.\n\n" +
-			"  raft-client cluster remove 3 --plan\n" +
-			"  raft-client cluster remove 4 5", nil},
+			"  tidelock cluster remove 3 --plan\n" +
+			"  tidelock cluster remove 4 5", nil},
 	{core.ChangeAddress, "change the address of a node", true,
 		"Changes the address of a member, and its transport if the nodes run several.\n\n" +
-			"  raft-client cluster address 3 10.0.0.9:9003\n" +
-			"  raft-client cluster address 3 grpc://10.0.0.9:9103", nil},
+			"  tidelock cluster address 3 10.0.0.9:9003\n" +
+			"  tidelock cluster address 3 grpc://10.0.0.9:9103", nil},
 }
 
 // New returns the commands.

@@ -19,7 +19,7 @@ func commands(env connect.Env) *cli.Command {
 }
 
 // named is the beginning of the command that starts a node of that cluster.
-const named = `raft-node --id 4 --cluster 'it'\''s other' --transport grpc `
+const named = `tidelock node --id 4 --cluster 'it'\''s other' --transport grpc `
 
 // clusterForTest answers a change with a report of three nodes.
 func clusterForTest(err error) *connecttest.Cluster {
@@ -154,7 +154,7 @@ func TestStartNamesEveryTransport(t *testing.T) {
 		step := core.ChangeStep{Node: 4, Addr: core.Addr(c.addr)}
 		got := start(step, []core.MemberStatus{{ID: 1, Addr: "a;b:1"}},
 			&core.NodeStatus{Transport: c.runs})
-		if want := "raft-node --id 4 " + c.want + " --join '1=a;b:1'"; got != want {
+		if want := "tidelock node --id 4 " + c.want + " --join '1=a;b:1'"; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
@@ -172,7 +172,7 @@ func TestStartHasTheFlagsOfTheOthers(t *testing.T) {
 		Groups: []core.GroupStatus{{Group: 1, Role: "leader"}},
 	}
 	got := cluster.Run(t, commands, "", "cluster", "add", "4", "k:9004", "--endpoints", "h:1")
-	want := "\nstart it with:\n  raft-node --id 4 --bind k --store pebble --transport.tcp.tls.ca " +
+	want := "\nstart it with:\n  tidelock node --id 4 --bind k --store pebble --transport.tcp.tls.ca " +
 		"/tls/ca.pem --transport.tcp.tls.cert /tls/node-1/node-4.pem --transport.tcp.tls.key " +
 		"'/tls/the key.pem' --join 1=h:9001\n" +
 		"its certificate needs the name node-4 and the same CA as the other nodes\n"
@@ -189,7 +189,7 @@ func TestStartAsksForTheFileAndTheZone(t *testing.T) {
 		Groups:   []core.GroupStatus{{Group: 1, Role: "leader"}},
 	}
 	got := cluster.Run(t, commands, "", "cluster", "add", "4", "k:9004", "--endpoints", "h:1")
-	want := "  raft-node --id 4 --bind k --config '<file>' --zone '<zone>' --join 1=h:9001\n" +
+	want := "  tidelock node --id 4 --bind k --config '<file>' --zone '<zone>' --join 1=h:9001\n" +
 		"<file> needs [issuer.app], [service.pay] as on node 1\n" +
 		"<zone> is the zone of its host; node 1 is in zone a\n"
 	if !strings.HasSuffix(got.Out, want) {
@@ -206,7 +206,7 @@ func TestChangesInAClusterWithDiscovery(t *testing.T) {
 		{"demote 1", false, "warning: node 1 runs with --discover and without --learner"},
 		{"demote 1", true, ""},
 		{"demote 4", true, "warning: if node 4 runs with --discover"},
-		{"add 4 k:9004", false, "only the same raft-node --discover db:9000 command"},
+		{"add 4 k:9004", false, "only the same tidelock node --discover db:9000 command"},
 	} {
 		cluster := clusterForTest(nil)
 		status := cluster.Nodes["h:1"]

@@ -58,10 +58,10 @@ func warnOfMachines(ctx context.Context, o Options, members []core.MemberStatus)
 				isShrinking && 2*len(among(members, g.From)) > len(g.From) {
 				continue
 			}
-			remedy := "run raft-client cluster recover --on-machine " + g.Name + " --plan"
+			remedy := "run tidelock cluster recover --on-machine " + g.Name + " --plan"
 			if len(kept) == 0 {
 				remedy = "keep the data directories of its nodes, which have the only copies, and see " +
-					"raft-client cluster why; if they are lost, drop it, and restore a backup"
+					"tidelock cluster why; if they are lost, drop it, and restore a backup"
 			}
 			quote.Fprintf(o.Err, "warning: this leaves machine %s with %d of %d replicas, so it cannot "+
 				"commit; %s\n", g.Name, len(kept), len(g.Replicas), remedy)

@@ -186,7 +186,7 @@ func reduce(
 		if fitting == 1 {
 			return &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("machine %s has %d replicas, and "+
 				"too few nodes would remain for more than one; add another node first, or give up the "+
-				"other copies with raft-client machine set %[1]s --replicas 1", g.Name, len(g.Replicas))}
+				"other copies with tidelock machine set %[1]s --replicas 1", g.Name, len(g.Replicas))}
 		}
 		if at := slices.IndexFunc(staying, isSilent); at >= 0 {
 			return &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("machine %s would need fewer "+
@@ -194,7 +194,7 @@ func reduce(
 				staying[at].ID)}
 		}
 		quote.Fprintf(o.Err, "warning: too few nodes remain, so machine %s goes from %d replicas to %d; "+
-			"after adding nodes, run raft-client machine set %[1]s --replicas %[2]d\n", g.Name,
+			"after adding nodes, run tidelock machine set %[1]s --replicas %[2]d\n", g.Name,
 			len(g.Replicas), fitting)
 		if o.Change.Plan {
 			continue

@@ -17,7 +17,7 @@ import (
 
 // start returns the command line that starts the added node.
 func start(step core.ChangeStep, all []core.MemberStatus, as *core.NodeStatus) string {
-	command := fmt.Sprintf("raft-node --id %d", step.Node)
+	command := fmt.Sprintf("tidelock node --id %d", step.Node)
 	if name := as.ClusterName; name != "" && name != defaults.Cluster {
 		command += " --cluster " + quote.Shell(name)
 	}

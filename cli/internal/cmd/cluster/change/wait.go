@@ -40,7 +40,7 @@ func awaitMember(ctx context.Context, o connect.Options, id core.NodeID, index c
 		select {
 		case <-ctx.Done():
 			return exit.Mark(fmt.Errorf("node %d was added, but has not caught up yet; start it if it "+
-				"does not run, and see raft-client cluster why", id), ctx.Err())
+				"does not run, and see tidelock cluster why", id), ctx.Err())
 		case <-time.After(pollEvery):
 		}
 	}

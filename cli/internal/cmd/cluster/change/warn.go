@@ -42,7 +42,7 @@ func warnOfPromotion(ctx context.Context, o Options) {
 			return n.Status != nil && n.Status.Node == step.Node
 		})
 		const text = "warning: %s with --discover and without --learner, %sthe leader will promote " +
-			"it again when the cluster lacks voters; restart it with --learner, or run raft-client " +
+			"it again when the cluster lacks voters; restart it with --learner, or run tidelock " +
 			"cluster remove %d; " + program.StopGate + "\n"
 		switch {
 		case at >= 0 && discovers(nodes[at]) && !nodes[at].Status.Discovery.Learner:
@@ -64,6 +64,6 @@ func warnOfSilence(o Options, step core.ChangeStep, members []core.MemberStatus)
 // discoveryNote says that a cluster with discovery does not need the command add.
 func discoveryNote(d *core.DiscoveryStatus, added core.NodeID) string {
 	return fmt.Sprintf("this cluster uses discovery: a new host needs no cluster add, only the same "+
-		"raft-node --discover %s command as the others; raft-client cluster remove %d undoes this "+
+		"tidelock node --discover %s command as the others; tidelock cluster remove %d undoes this "+
 		"addition", quote.Shell(strings.Join(d.Names, ",")), added)
 }

@@ -31,8 +31,8 @@ func New(env connect.Env) *cli.Command {
 			"applies it. Prints how long that took, including the search for the leader. The exit\n" +
 			"code is 5 if it is not committed within the timeout; cluster why then shows the\n" +
 			"reason.\n\n" +
-			"  raft-client cluster health\n" +
-			"  raft-client cluster health --timeout 500ms --output json",
+			"  tidelock cluster health\n" +
+			"  tidelock cluster health --timeout 500ms --output json",
 		Flags: connect.MachineFlags(),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
 			return common.Print(run(c.Context, Options{common, time.Now}))

@@ -28,8 +28,8 @@ func New(env connect.Env) *cli.Command {
 			"With discovery, SPARE FOR has the voters whose vote a learner would get if they failed\n"+
 			"or were removed. Of several spares, the leader chooses one for each voter. A drained\n"+
 			"spare takes only the vote in the machine default, and no replica of a named machine.\n\n"+
-			"  raft-client cluster members\n"+
-			"  raft-client cluster members --output json",
+			"  tidelock cluster members\n"+
+			"  tidelock cluster members --output json",
 		run)
 }
 
@@ -89,7 +89,7 @@ func (l list) Text(w io.Writer) error {
 // whereToAsk says how to get the view of the leader.
 func (l list) whereToAsk() string {
 	if l.Leader == 0 {
-		return "there is none: run raft-client cluster why"
+		return "there is none: run tidelock cluster why"
 	}
 	return fmt.Sprintf("that is node %d: add it to --endpoints", l.Leader)
 }

@@ -44,9 +44,9 @@ func New(env connect.Env) []*cli.Command {
 			"and the nodes use equal shares of their memory, and waits for the moves. The machines\n" +
 			"stay available. If the command is interrupted, the moves continue; run it again to wait\n" +
 			"for them. With --cancel, --wait is 30s by default.\n\n" +
-			"  raft-client cluster rebalance --plan\n" +
-			"  raft-client cluster rebalance\n" +
-			"  raft-client cluster rebalance --cancel",
+			"  tidelock cluster rebalance --plan\n" +
+			"  tidelock cluster rebalance\n" +
+			"  tidelock cluster rebalance --cancel",
 		Flags:  flags("cancel all moves; replicas that have moved stay"),
 		Action: connect.Action(env, 0, 0, action),
 	}, {
@@ -55,9 +55,9 @@ func New(env connect.Env) []*cli.Command {
 			"the moves. The node gets no new replicas until --cancel. It keeps the machine default,\n" +
 			"which every member has. If the command is interrupted, the moves continue. With\n" +
 			"--cancel, --wait is 30s by default.\n\n" +
-			"  raft-client cluster drain 4 --plan\n" +
-			"  raft-client cluster drain 4\n" +
-			"  raft-client cluster drain 4 --cancel",
+			"  tidelock cluster drain 4 --plan\n" +
+			"  tidelock cluster drain 4\n" +
+			"  tidelock cluster drain 4 --cancel",
 		Flags:  flags("cancel all moves, and allow replicas on the node again"),
 		Action: connect.Action(env, 1, 1, action),
 	}}
@@ -103,7 +103,7 @@ func (o options) cancel(ctx context.Context, c *client.Client) (connect.Result, 
 	err := c.CancelMoves(ctx, o.node)
 	if errors.Is(err, client.ErrUnfinished) {
 		err = fmt.Errorf("%w; a cancelled move is undone by itself once its machine has a majority; "+
-			"see raft-client cluster why", err)
+			"see tidelock cluster why", err)
 	}
 	return cancelled{true, o.node}, err
 }
@@ -171,7 +171,7 @@ func (o options) remains(ctx context.Context, c *client.Client, d *directory.Dir
 	if first.Leader == o.node {
 		role = "the leader"
 	}
-	lines := []string{fmt.Sprintf("node %d remains %s of the machine %s; raft-client cluster remove "+
+	lines := []string{fmt.Sprintf("node %d remains %s of the machine %s; tidelock cluster remove "+
 		"%[1]d removes it",
 		o.node, role, core.DefaultMachine)}
 	if node, _ := d.Node(o.node); node.Down {
@@ -225,7 +225,7 @@ type cancelled struct {
 func (r cancelled) Text(w io.Writer) error {
 	text := "OK no move is planned\n"
 	if r.Node != 0 {
-		text += fmt.Sprintf("node %d can receive replicas again, for example from raft-client cluster "+
+		text += fmt.Sprintf("node %d can receive replicas again, for example from tidelock cluster "+
 			"rebalance\n",
 			r.Node)
 	}
@@ -256,7 +256,7 @@ func (w *watcher) show(d *directory.Directory, own []directory.Move) {
 		w.left, w.since = left, time.Now()
 	case !w.since.IsZero() && time.Since(w.since) > stallTime:
 		w.meter.Clear()
-		quote.Fprintf(w.err, "no move has ended for %v; under way: %.200s; see raft-client cluster why\n",
+		quote.Fprintf(w.err, "no move has ended for %v; under way: %.200s; see tidelock cluster why\n",
 			stallTime, fmt.Sprint(moving))
 		w.since = time.Time{}
 	}

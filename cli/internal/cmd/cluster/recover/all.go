@@ -252,7 +252,7 @@ func (r allOutcome) writeSteps(b *strings.Builder) {
 		if api := movedAPI(n); api != "" {
 			flags += " --api-listen " + quote.Shell(api)
 		}
-		quote.Fprintf(b, "  raft-node --id %d%s, otherwise as before; it needs no --peers or --join\n",
+		quote.Fprintf(b, "  tidelock node --id %d%s, otherwise as before; it needs no --peers or --join\n",
 			n.Node, flags)
 	}
 	if !r.IsCopy {
@@ -266,7 +266,7 @@ func (r allOutcome) writeSteps(b *strings.Builder) {
 	if r.IsCopy {
 		b.WriteString("  give the copy another --backup, or none; its outgoing requests stay paused\n")
 	} else {
-		b.WriteString("  raft-client calls resume, for each machine that calls services\n")
+		b.WriteString("  tidelock calls resume, for each machine that calls services\n")
 	}
-	b.WriteString("  raft-client cluster why\n")
+	b.WriteString("  tidelock cluster why\n")
 }

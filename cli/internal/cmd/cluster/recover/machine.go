@@ -154,7 +154,7 @@ func (r machineOutcome) Text(w io.Writer) error {
 	}
 	r.archived.write(&b)
 	if r.Group != nil {
-		quote.Fprintf(&b, "OK recovered on nodes %s; if its script calls services: raft-client calls "+
+		quote.Fprintf(&b, "OK recovered on nodes %s; if its script calls services: tidelock calls "+
 			"resume --on-machine %s\n", list(r.Group.Replicas), r.Machine)
 	} else {
 		b.WriteString(confirmation(r.Lost, r.Confirm))

@@ -50,7 +50,7 @@ const description = "Use --survivors only if a majority and its disks are lost p
 	"have new addresses, or that are a copy for staging. Each machine continues with its\n" +
 	"newest log, under a new history. For directories on several hosts, save the output of\n" +
 	"--describe for each, and give all these files and the local directory on each host.\n\n" +
-	"  raft-client cluster recover --on-machine '*' --plan\n" +
+	"  tidelock cluster recover --on-machine '*' --plan\n" +
 	"  tidelock recover data/node1 --survivors 1 --plan\n" +
 	"  tidelock recover data/node1 --survivors 1 --destroyed 2,3 --confirm 1f00ba42\n" +
 	"  tidelock recover data/node1 --survivors 1,3 --held 3=7.1204 --plan\n" +

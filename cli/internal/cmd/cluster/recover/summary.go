@@ -106,10 +106,10 @@ func (r *batchOutcome) Text(w io.Writer) error {
 		b.WriteString("grow    machines get their other replicas back once there are enough nodes\n")
 	}
 	if len(r.Left) > 0 {
-		quote.Fprintf(&b, "left    not recovered: %s; the lines above have the reasons, and raft-client "+
+		quote.Fprintf(&b, "left    not recovered: %s; the lines above have the reasons, and tidelock "+
 			"cluster why has the steps\n", datadir.Some(r.Left))
 	}
-	resume := "raft-client calls resume --on-machine " + quote.Shell(r.Pattern)
+	resume := "tidelock calls resume --on-machine " + quote.Shell(r.Pattern)
 	switch {
 	case r.Done:
 		quote.Fprintf(&b, "OK recovered=%d; if their scripts call services: %s\n", r.Machines, resume)

@@ -33,9 +33,9 @@ func New(env connect.Env) *cli.Command {
 			"for other nodes. Log and votes do not change. The command waits until the new state\n" +
 			"has been compared with that of the other nodes. If it is interrupted, the node\n" +
 			"continues.\n\n" +
-			"  raft-client cluster resync 3 --plan\n" +
-			"  raft-client cluster resync 3\n" +
-			"  raft-client cluster resync 3 --timeout 1m",
+			"  tidelock cluster resync 3 --plan\n" +
+			"  tidelock cluster resync 3\n" +
+			"  tidelock cluster resync 3 --timeout 1m",
 		Flags: append(connect.MachineFlags(), connect.PlanFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			id, err := connect.ParseNode("resync", c.Args().First())

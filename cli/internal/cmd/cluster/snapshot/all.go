@@ -251,7 +251,7 @@ func warnOfOthers(w io.Writer, path string) {
 	}
 	if len(names) > 0 {
 		quote.Fprintf(w, "warning: the file has only the machine %s, and lacks the other machines (%s); "+
-			"to save all: raft-client cluster snapshot save FILE --all\n", core.DefaultMachine,
+			"to save all: tidelock cluster snapshot save FILE --all\n", core.DefaultMachine,
 			datadir.Some(names))
 	}
 }

@@ -42,8 +42,8 @@ func newInspect(env connect.Env) *cli.Command {
 			"prints the offset, and the exit code is 4. It does not connect to the cluster.\n" +
 			"For a file of save --all, it lists the machines. For the URL of scheduled backups, it\n" +
 			"reads the backup that a restore would begin with.\n\n" +
-			"  raft-client cluster snapshot inspect monday.snap\n" +
-			"  raft-client cluster snapshot inspect monday.snap --output json",
+			"  tidelock cluster snapshot inspect monday.snap\n" +
+			"  tidelock cluster snapshot inspect monday.snap --output json",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "machine", DefaultText: "that of FILE",
 				EnvVars: []string{"RAFT_MACHINE"}, Usage: "`PLUGIN` that the state belongs to"},

@@ -52,11 +52,11 @@ func newSave(env connect.Env) *cli.Command {
 			"consistent by itself; if one cannot be saved, no file is written without --partial.\n" +
 			"With --partial alone, the exit code is then 0. With --strict too, it is 1, and the other\n" +
 			"machines go to FILE.partial, so that FILE is always a complete backup.\n\n" +
-			"  raft-client cluster snapshot save monday.tar --all\n" +
-			"  raft-client cluster snapshot save nightly.tar --all --force --partial --strict\n" +
-			"  raft-client cluster snapshot save monday.snap\n" +
-			"  raft-client cluster snapshot save monday.snap --from 3 --force\n" +
-			"  raft-client cluster snapshot save - | ssh backup 'cat > monday.snap'",
+			"  tidelock cluster snapshot save monday.tar --all\n" +
+			"  tidelock cluster snapshot save nightly.tar --all --force --partial --strict\n" +
+			"  tidelock cluster snapshot save monday.snap\n" +
+			"  tidelock cluster snapshot save monday.snap --from 3 --force\n" +
+			"  tidelock cluster snapshot save - | ssh backup 'cat > monday.snap'",
 		Flags: append(connect.MachineFlags(), &cli.Uint64Flag{
 			Name: "from", DefaultText: "the leader", Usage: "`ID` of the node to copy, even if it is behind",
 		}, &cli.BoolFlag{

@@ -28,8 +28,8 @@ func New(env connect.Env) *cli.Command {
 			"last heard from the leader. The exit code is 0 if the cluster is healthy, 5 if not\n"+
 			"(cluster why shows the reason), and 2 if no node answers. With three or more voters,\n"+
 			"it is also 5 while a machine that is set to three or more replicas tolerates no failure.\n\n"+
-			"  raft-client cluster status\n"+
-			"  raft-client cluster status --output json",
+			"  tidelock cluster status\n"+
+			"  tidelock cluster status --output json",
 		Run)
 }
 
@@ -91,7 +91,7 @@ func printOverview(w io.Writer, s diagnose.Overview) error {
 		text += quote.Sprintf("do not stop a voter; %s\n", weak.String())
 	}
 	if len(s.Findings)+len(s.Fragile) > 0 {
-		text += "see raft-client cluster why for details\n"
+		text += "see tidelock cluster why for details\n"
 	}
 	_, err := io.WriteString(w, text)
 	return err

@@ -139,7 +139,7 @@ func TestUnreachableAndQuarantinedNodesAreRows(t *testing.T) {
 		"3     follower            3     18      18       2, 2s  50ms     quarantined",
 		"4     follower (learner)  3     20      20       0      50ms     -",
 		"do not stop a voter; no failure is tolerated: machine default",
-		"see raft-client cluster why for details")
+		"see tidelock cluster why for details")
 	for line := range strings.Lines(got.Out) {
 		if n := len([]rune(line)); n > maxColumns+1 {
 			t.Errorf("%d columns: %s", n, line)
@@ -160,7 +160,7 @@ func TestJointMembershipIsShown(t *testing.T) {
 		"2     follower (old and new voter)  3     20      20       0      50ms     -",
 		"3     follower (outgoing)           3     18      18       2, 2s  50ms     change_pending",
 		"4     follower                      3     20      20       0      50ms     change_pending",
-		"see raft-client cluster why for details")
+		"see tidelock cluster why for details")
 	got := cluster.Run(t, New, "", "status", "--output", "json", "--endpoints", endpoints)
 	for _, want := range []string{
 		`"voters":3,"majority":2,"spare":1,"outgoing":{"voters":3,"majority":2}`,
@@ -192,7 +192,7 @@ func TestNobodyAnswers(t *testing.T) {
 	check(t, got, exit.Unavailable, "no node answers at h:9",
 		"NODE  ROLE         TERM  COMMIT  APPLIED  LAG  CONTACT  PROBLEM",
 		"-     unreachable  -     -       -        -    -        dial h:9: connection refused",
-		"see raft-client cluster why for details")
+		"see tidelock cluster why for details")
 }
 
 func TestJSONIsWhatIsDocumented(t *testing.T) {
@@ -224,5 +224,5 @@ func TestWaitingNodesHaveARowEach(t *testing.T) {
 		"NODE  ROLE     TERM  COMMIT  APPLIED  LAG  CONTACT  PROBLEM",
 		"-     waiting  -     -       -        -    -        waiting: a:1 has no data",
 		"-     waiting  -     -       -        -    -        waiting: b:1 has no data",
-		"see raft-client cluster why for details")
+		"see tidelock cluster why for details")
 }

@@ -34,10 +34,10 @@ func New(env connect.Env) *cli.Command {
 			"election timeout, the leader does not change.\n\n" +
 			"With --on-machine, the node becomes the desired leader of that machine, and takes over\n" +
 			"whenever it can.\n\n" +
-			"  raft-client cluster transfer 2 --plan\n" +
-			"  raft-client cluster transfer 2\n" +
-			"  raft-client cluster transfer 2 --on-machine shop\n" +
-			"  raft-client cluster transfer",
+			"  tidelock cluster transfer 2 --plan\n" +
+			"  tidelock cluster transfer 2\n" +
+			"  tidelock cluster transfer 2 --on-machine shop\n" +
+			"  tidelock cluster transfer",
 		// Scripts that set RAFT_ON_MACHINE for other commands expect this one to ignore it.
 		Flags: append(connect.Flags(), connect.PlanFlag(), &cli.StringFlag{
 			Name: args.OnMachine, Usage: "`NAME` of the machine",

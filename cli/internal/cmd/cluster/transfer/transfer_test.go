@@ -48,7 +48,7 @@ func TestPlanOfATransferDoesNothing(t *testing.T) {
 		"1":   "refused: node 1 is already the leader\n",
 		"3":   "refused: node 3 does not answer\n",
 		"4":   "refused: node 4 is not a voter, but learner\n",
-		"5":   "refused: node 5 may not lead; raft-client cluster why shows the reason\n",
+		"5":   "refused: node 5 may not lead; tidelock cluster why shows the reason\n",
 		"9":   "refused: node 9 is not a member\n",
 		"2 j": `{"plan":true,"from":1,"to":2,"missing":3}` + "\n",
 	} {

@@ -43,8 +43,8 @@ func New(env connect.Env) *cli.Command {
 			"earlier versions. Clusters that were started with this version do not need it.\n\n" +
 			"Every machine follows as soon as it has a leader. The command waits for that, lists\n" +
 			"those that are left, and then exits with 1. It can be repeated.\n\n" +
-			"  raft-client cluster upgrade --plan\n" +
-			"  raft-client cluster upgrade",
+			"  tidelock cluster upgrade --plan\n" +
+			"  tidelock cluster upgrade",
 		Flags: append(connect.Flags(), connect.PlanFlag(), &cli.DurationFlag{
 			Name: "wait", Value: defaultWait,
 			Usage: "maximum `TIME` to wait for the machines; the upgrade continues after that",
@@ -145,7 +145,7 @@ func (out outcome) Text(w io.Writer) error {
 		quote.Fprintf(table, "machine %s is not upgraded yet: %s\n", l.Machine, l.Reason)
 	}
 	if len(out.Left) > 0 {
-		fmt.Fprintln(table, "each follows as soon as it has a leader; see raft-client cluster why")
+		fmt.Fprintln(table, "each follows as soon as it has a leader; see tidelock cluster why")
 	}
 	return table.Flush()
 }

@@ -161,7 +161,7 @@ func rejoin(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere, c *dia
 	}
 	r.Steps = slices.Concat(saves, []diagnose.Step{{
 		Act: "run", Text: "or add a node with a new id, and start it as this prints",
-		Command: strings.Fields("raft-client cluster add ID HOST:PORT"),
+		Command: strings.Fields("tidelock cluster add ID HOST:PORT"),
 		Fill:    []string{"ID", "HOST:PORT"},
 	}, {Act: "run", Command: remove}})
 	f.Advise(r)

@@ -37,10 +37,10 @@ func New(env connect.Env) *cli.Command {
 			"directory of a stopped node, without changing it, or has a running node check its own now.\n" +
 			"The exit code is 0 if nothing is wrong or there are only warnings, 5 otherwise, and 2 if no\n" +
 			"node answers.\n\n" +
-			"  raft-client cluster why\n" +
-			"  raft-client cluster why --data data/node3\n" +
-			"  raft-client cluster why --check-files\n" +
-			"  raft-client cluster why --output json",
+			"  tidelock cluster why\n" +
+			"  tidelock cluster why --data data/node3\n" +
+			"  tidelock cluster why --check-files\n" +
+			"  tidelock cluster why --output json",
 		Flags: append(connect.Flags(), &cli.StringSliceFlag{
 			Name: "data", Usage: "also check the data directory `DIR` of a node on this host",
 		}, &cli.BoolFlag{

@@ -52,7 +52,7 @@ func TestLateVoterIsAdmitted(t *testing.T) {
 	s.drop(lost, func(*core.Message) bool { return true }) // it cannot transfer leadership
 	s.stopNode(lost)
 	s.nodes[2].start(t)
-	s.found("not_counted", "raft-client cluster admit 3", 3)
+	s.found("not_counted", "tidelock cluster admit 3", 3)
 	if out, code := s.run(admit.New, "admit", "3"); code != exit.OK {
 		t.Fatalf("got code %d: %s", code, out)
 	}
@@ -112,7 +112,7 @@ func TestSlowDisk(t *testing.T) {
 	leader := s.leader()
 	s.nodes[leader-1].faults.delay.Store(int64(400 * time.Millisecond))
 	s.write(16)
-	s.found("disk_slow", "raft-client cluster transfer --plan", leader)
+	s.found("disk_slow", "tidelock cluster transfer --plan", leader)
 }
 
 func TestLaggingFollower(t *testing.T) {
@@ -121,7 +121,7 @@ func TestLaggingFollower(t *testing.T) {
 	behind := follower(leader)
 	s.drop(leader, func(m *core.Message) bool { return m.To == behind && len(m.Entries) > 0 })
 	s.write(1200)
-	s.found("lagging", "raft-client cluster resync", behind)
+	s.found("lagging", "tidelock cluster resync", behind)
 }
 
 func TestQuarantinedReplica(t *testing.T) {
@@ -129,7 +129,7 @@ func TestQuarantinedReplica(t *testing.T) {
 	wrong := follower(s.leader())
 	s.nodes[wrong-1].faults.skew.Store(7)
 	s.write(1)
-	s.found("quarantined", "raft-client cluster resync", wrong)
+	s.found("quarantined", "tidelock cluster resync", wrong)
 }
 
 func TestVersionSkew(t *testing.T) {
@@ -203,7 +203,7 @@ func TestScriptMismatch(t *testing.T) {
 		c.Machine = server.Plugin{Name: "lua", Options: map[string]string{"script": path}}
 		c.Priority = map[core.NodeID]int{3: 9}[c.ID] // the odd one does not install its script
 	})
-	s.found("script_mismatch", "raft-client script push FILE", 3)
+	s.found("script_mismatch", "tidelock script push FILE", 3)
 }
 
 func TestDamagedNode(t *testing.T) {
@@ -241,7 +241,7 @@ func TestDamagedNode(t *testing.T) {
 	r, code := s.why("--data", a.config.Dir)
 	if code != exit.Unhealthy || len(r.Findings) == 0 || r.Findings[0].Cause != "damaged" ||
 		!strings.Contains(r.Findings[0].Evidence[0], filepath.Base(segments[0])) ||
-		!strings.Contains(strings.Join(r.Findings[0].Next, "\n"), "raft-client cluster remove 3") {
+		!strings.Contains(strings.Join(r.Findings[0].Next, "\n"), "tidelock cluster remove 3") {
 		t.Errorf("got %d %+v", code, r.Findings)
 	}
 	if r, _ := s.why("--data", s.nodes[0].config.Dir); len(r.Findings) > 0 &&

@@ -26,9 +26,9 @@ func New(env connect.Env) *cli.Command {
 		Description: "Deletes a key. Prints whether the key existed, and the index of the command\n" +
 			"in the log. With --prefix, it deletes any number of keys, 5000 per command, and prints\n" +
 			"the count.\n\n" +
-			"  raft-client del x\n" +
-			"  raft-client del x --if-revision 12\n" +
-			"  raft-client del --prefix app/",
+			"  tidelock del x\n" +
+			"  tidelock del x --if-revision 12\n" +
+			"  tidelock del --prefix app/",
 		Flags: append(connect.CommandFlags(), &cli.BoolFlag{
 			Name: "prefix", Usage: "delete all keys that begin with KEY",
 		}, &cli.BoolFlag{

@@ -32,11 +32,11 @@ func New(env connect.Env) *cli.Command {
 			"tab and the value for each matching key. With --prefix or --details, the JSON has the\n" +
 			"fields key, value, revision and ttl_ms. With --raw, a missing key is an error, and\n" +
 			"errors go to standard error.\n\n" +
-			"  raft-client get x\n" +
-			"  raft-client get logo --raw > logo.png\n" +
-			"  raft-client get x --details\n" +
-			"  raft-client get --prefix app/\n" +
-			"  raft-client get x --read stale --target 3   # from the state of node 3",
+			"  tidelock get x\n" +
+			"  tidelock get logo --raw > logo.png\n" +
+			"  tidelock get x --details\n" +
+			"  tidelock get --prefix app/\n" +
+			"  tidelock get x --read stale --target 3   # from the state of node 3",
 		Flags: append(connect.QueryFlags(), &cli.BoolFlag{
 			Name: "prefix", Usage: "print all keys that begin with KEY",
 		}, &cli.BoolFlag{

@@ -25,8 +25,8 @@ func New(env connect.Env) *cli.Command {
 		Name: "keys", Usage: "list the keys, or those with a prefix", ArgsUsage: "[PREFIX]",
 		Description: "Prints one key per line, in order. Keys are read in pages, so their number is\n" +
 			"not limited. A key that exists throughout is printed exactly once.\n\n" +
-			"  raft-client keys\n" +
-			"  raft-client keys app/ --output json",
+			"  tidelock keys\n" +
+			"  tidelock keys app/ --output json",
 		Flags: slices.DeleteFunc(connect.QueryFlags(), func(f cli.Flag) bool {
 			return f.Names()[0] == "applied"
 		}),

@@ -42,7 +42,7 @@ func (s Session) Do(ctx context.Context, c connect.Call) (any, client.Reply, err
 		(f.Code == scripting.UnknownCommand || f.Code == scripting.UnknownQuery) {
 		advice := "; this command requires the machine kv"
 		if reserved.NeedsNewerKV(f) {
-			advice = ", which was added in version 2: run raft-client script push kv"
+			advice = ", which was added in version 2: run tidelock script push kv"
 		}
 		err = &core.Failure{Code: f.Code, Message: f.Message + advice}
 	}

@@ -116,7 +116,7 @@ func startKeeper(s program.Streams, line []string) (pid int, _ *os.File, _ error
 	keeper := &exec.Cmd{
 		Path: path, Args: slices.Concat([]string{keeperName}, line[1:name+1]),
 		Env:   []string{fmt.Sprint(program.LockKeeper, "=", ends[1])},
-		Stdin: s.In, Stdout: s.Out, Stderr: program.Plain(s.Err),
+		Stdin: s.In, Stdout: s.Out, Stderr: s.Err,
 	}
 	for _, variable := range os.Environ() {
 		if strings.HasPrefix(variable, "RAFT_") {

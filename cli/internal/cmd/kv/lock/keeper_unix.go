@@ -101,7 +101,6 @@ func runKeeper(ctx context.Context, env connect.Env, number string) error {
 		return err
 	}
 	env.Files, env.IgnoresInterrupt = o.Files, o.IgnoresInterrupt
-	env.Rename(o.Line[0])
 	k := &keeper{log: env.Err, signals: make(chan os.Signal, maxSignals)}
 	signal.Notify(k.signals, slices.DeleteFunc(passedOn(env.Streams), isResize)...)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // standard error may be a closed pipe

@@ -17,7 +17,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/keyvalue"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -61,8 +60,8 @@ func newCommand(action cli.ActionFunc) *cli.Command {
 			"do descendants that outlive the command. The exit code is that of the command, or 75\n" +
 			"if the lock was not free in time or was lost. Errors, and the processes that were\n" +
 			"ended, go to standard error.\n\n" +
-			"  raft-client lock migration -- ./migrate.sh\n" +
-			"  raft-client lock nightly --wait 0s -- ./report.sh   # unless it runs elsewhere",
+			"  tidelock lock migration -- ./migrate.sh\n" +
+			"  tidelock lock nightly --wait 0s -- ./report.sh   # unless it runs elsewhere",
 		Flags: append(connect.MachineFlags(), &cli.DurationFlag{
 			Name: "ttl", Value: 15 * time.Second,
 			Usage: "`TIME` after which a lock that is not renewed expires",
@@ -172,7 +171,7 @@ func newOwner(pid int) string {
 // command returns the command to run.
 func (l *lease) command(environment []string) *exec.Cmd {
 	c := exec.Command(l.Command[0], l.Command[1:]...)
-	c.Stdin, c.Stdout, c.Stderr = l.In, l.Out, program.Plain(l.Err)
+	c.Stdin, c.Stdout, c.Stderr = l.In, l.Out, l.Err
 	c.Env = append(slices.Clip(environment), nameVariable+"="+l.Name, "RAFT_LOCK_TOKEN="+l.token)
 	return c
 }

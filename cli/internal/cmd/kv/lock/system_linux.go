@@ -12,7 +12,7 @@ import (
 )
 
 // executable returns a path of this program. That in /proc is right even after an upgrade, and
-// gives the process a name that killall raft-client does not match.
+// gives the process a name that killall tidelock does not match.
 func executable() (string, error) {
 	const self = "/proc/self/exe"
 	if _, err := os.Stat(self); err != nil {

@@ -24,11 +24,11 @@ func New(env connect.Env) *cli.Command {
 		Name: "put", Aliases: []string{"set"}, Usage: "set a key to a value", ArgsUsage: "KEY VALUE",
 		Description: "Sets a key to a string value and prints the index of the command in the log,\n" +
 			"which is the new revision of the key. Without --ttl, the key does not expire.\n\n" +
-			"  raft-client put x 1\n" +
-			"  raft-client put x 2 --target 3   # only through node 3\n" +
-			"  raft-client put session/7 ann --ttl 30s\n" +
-			"  raft-client put x 3 --if-revision 12\n" +
-			"  raft-client put cert --file cert.pem\n\n" +
+			"  tidelock put x 1\n" +
+			"  tidelock put x 2 --target 3   # only through node 3\n" +
+			"  tidelock put session/7 ann --ttl 30s\n" +
+			"  tidelock put x 3 --if-revision 12\n" +
+			"  tidelock put cert --file cert.pem\n\n" +
 			"The command opens a session, so it is retried when no answer comes, and applied only\n" +
 			"once. If there is still no answer at the timeout, its outcome is unknown.",
 		Flags: append(connect.CommandFlags(), &cli.StringFlag{

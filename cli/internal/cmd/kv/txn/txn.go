@@ -33,9 +33,9 @@ func New(env connect.Env) *cli.Command {
 			"keys. Otherwise it fails with conflict, and writes nothing. A condition has a key with\n" +
 			"a revision or a value, or a lock with a token. A write has the op put or del, a key,\n" +
 			"and for put a value and optionally ttl_ms.\n\n" +
-			`  raft-client txn '{"conditions": [{"key": "a", "revision": 12}],` + "\n" +
+			`  tidelock txn '{"conditions": [{"key": "a", "revision": 12}],` + "\n" +
 			`    "writes": [{"op": "del", "key": "a"}, {"op": "put", "key": "b", "value": "1"}]}'` + "\n" +
-			"  raft-client txn --file move.json",
+			"  tidelock txn --file move.json",
 		Flags: append(connect.CommandFlags(), &cli.StringFlag{
 			Name: "file", DefaultText: "none", Usage: "read the JSON from `FILE`; - is standard input",
 		}),

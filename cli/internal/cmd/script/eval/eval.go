@@ -43,11 +43,11 @@ func New(env connect.Env) *cli.Command {
 			"machine, and prints the result. Its collections are global variables. Commands\n" +
 			"continue meanwhile. Without an argument, the Lua is read from standard input. The\n" +
 			"command waits for up to a minute, unless --timeout is set.\n\n" + past.Help + fleet.Help +
-			"  raft-client script eval 'orders:get(42)'\n" +
-			"  raft-client script eval 'orders:range{reverse = true, limit = 5}'\n" +
-			"  raft-client script eval 'orders:get(42)' --at 10m\n" +
-			"  raft-client script eval 'orders:len()' --on-machine 'tenant-*'\n" +
-			"  raft-client script eval count.lua",
+			"  tidelock script eval 'orders:get(42)'\n" +
+			"  tidelock script eval 'orders:range{reverse = true, limit = 5}'\n" +
+			"  tidelock script eval 'orders:get(42)' --at 10m\n" +
+			"  tidelock script eval 'orders:len()' --on-machine 'tenant-*'\n" +
+			"  tidelock script eval count.lua",
 		Flags: slices.Concat(connect.QueryFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "file", Usage: "read the Lua from `FILE`, whatever its name"},
 			fleet.ParallelFlag(),

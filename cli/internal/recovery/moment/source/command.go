@@ -50,7 +50,7 @@ func (s Source) Suffix() string {
 // Again returns the line of a log command that has read a running cluster, with a source as its
 // first argument. Both are for a shell.
 func Again(c *cli.Context, source string) string {
-	words := []string{"raft-client log", c.Command.Name, source}
+	words := []string{"tidelock log", c.Command.Name, source}
 	var args []string
 	for _, arg := range c.Args().Slice() {
 		args = append(args, quote.Shell(arg))
