@@ -2,8 +2,6 @@ package core
 
 import (
 	"errors"
-	"fmt"
-	"strings"
 	"time"
 )
 
@@ -36,17 +34,6 @@ func RetryAfter(err error) time.Duration {
 		return f.retryAfter()
 	}
 	return 0
-}
-
-// retryAfter returns the time in a message that ends with "; retry after N s", or zero. It has no
-// field of its own, because only Code and Message pass through nodes and gateways of all versions.
-func (f *Failure) retryAfter() time.Duration {
-	end := f.Message[strings.LastIndexByte(f.Message, ';')+1:]
-	var seconds int32
-	if _, err := fmt.Sscanf(end, " retry after %d s", &seconds); err != nil {
-		return 0
-	}
-	return time.Duration(max(seconds, 0)) * time.Second
 }
 
 type retryError struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// Op is the operation of a Change. It is named after the raft-client command.
+// Op is the operation of a Change. It is named after the command of tidelock.
 type Op string
 
 // The operations, and the fields of Change that they use besides User.
@@ -159,7 +159,7 @@ func (p *Policy) With(c *Change, e *core.Entry) (*Policy, *core.Failure) {
 	switch {
 	case !next.Enabled || next.admins > 0:
 		return &next, nil
-	case c.Op == Enable:
+	case c.Op == Enable: // a replicated result, so it keeps the name of the link
 		return nil, refusal(CodeNoAdmin,
 			"there is no admin; raft-client user add NAME --role admin adds one")
 	}

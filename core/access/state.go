@@ -19,9 +19,6 @@ const (
 	maxProvisionings = MaxRecords / 5  // likewise
 )
 
-// EvalNote begins the Record.Action of an evaluation, which any reader may cause.
-const EvalNote = "script eval "
-
 // MaxPartBytes bounds each part of an encoded State.
 const MaxPartBytes = 1 << 20
 
@@ -93,8 +90,6 @@ func (s *State) withRoomFor(isOfKind func(Record) bool, limit int) *State {
 	trail := append(make([]Record, 0, len(s.Trail)), s.Trail[:i]...)
 	return &State{s.Policy, append(trail, s.Trail[i+1:]...), s.digest ^ strictjson.Digest(s.Trail[i])}
 }
-
-func (r Record) isEval() bool { return strings.HasPrefix(r.Action, EvalNote) }
 
 // Digest returns a digest of the state, which is zero unless it is used.
 func (s *State) Digest() uint64 {

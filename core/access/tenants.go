@@ -131,9 +131,3 @@ func (g Grant) checkTemplate() error {
 	}
 	return nil
 }
-
-// isProvisioning reports whether a record is of a machine that was created like a template, or of
-// its drop. No record from below feature level 7 is.
-func (r Record) isProvisioning() bool {
-	return strings.HasPrefix(r.Action, "machine ") && strings.Contains(r.Action, "--like ")
-}

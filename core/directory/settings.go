@@ -29,7 +29,7 @@ func (r *Request) checkSet() error {
 	case r.Name != core.DefaultMachine:
 		return cmp.Or(CheckName(r.Name), r.checkNodes())
 	case r.Replicas != 0 || r.Nodes != nil:
-		return fmt.Errorf("every node holds the machine %s; raft-client cluster add and remove change "+
+		return fmt.Errorf("every node holds the machine %s; tidelock cluster add and remove change "+
 			"the nodes", r.Name)
 	}
 	return nil

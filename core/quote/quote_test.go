@@ -15,10 +15,10 @@ import (
 func Example() {
 	key := "two\nlines\x1b[31m"
 	fmt.Println(quote.Terminal(key))
-	fmt.Println("raft-client get", quote.Shell("it's; true"))
+	fmt.Println("tidelock get", quote.Shell("it's; true"))
 	// Output:
 	// two\nlines\u001b[31m
-	// raft-client get 'it'\''s; true'
+	// tidelock get 'it'\''s; true'
 }
 
 func TestTerminalEscapesOnlyWhatActs(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -19,9 +18,6 @@ const MaxKeyAge = 1<<53 - 1
 
 // keyAgeMark begins an encoded KeyAge. It is long for the same reason as the mark of a key.
 const keyAgeMark = "\x04TLKEYAGE"
-
-// timeInMessage precedes the time at the end of the message of CodeKeyForgotten.
-const timeInMessage = "; the time here is "
 
 // KeyAge is what a client says about the first use of a key. The zero value says nothing. Below
 // core.LevelKeyAge, an entry with another value gets CodeHeader and changes nothing.
@@ -50,14 +46,6 @@ func (a KeyAge) Refusal(now int64) *core.Failure {
 	return &core.Failure{Code: CodeKeyForgotten, Message: fmt.Sprintf("the first attempt was %d "+
 		"minutes ago, and keys are kept for an hour, so the command may have been applied then%s%s",
 		ms/60_000, timeInMessage, time.Unix(0, now).UTC().Format(time.RFC3339Nano))}
-}
-
-// TimeOfRefusal returns the time for which KeyAge.Refusal has made a failure, if it has. A client
-// whose clock is behind corrects KeyAge.Since by it.
-func TimeOfRefusal(f *core.Failure) (time.Time, bool) {
-	_, text, _ := strings.Cut(f.Message, timeInMessage)
-	t, err := time.Parse(time.RFC3339Nano, text)
-	return t, err == nil && f.Code == CodeKeyForgotten
 }
 
 // Append appends the encoding of a to dst, which is empty for the zero value. A core.CommandKey

@@ -2,8 +2,6 @@ package session
 
 import (
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -28,8 +26,7 @@ const (
 	// clock.
 	driftShare = 64
 
-	expiredMessage     = "no such session, or not any more"
-	unappliedInMessage = "; no copy of the command was applied in the last "
+	expiredMessage = "no such session, or not any more"
 )
 
 // closedSessions has the last sequence number of recently closed sessions, by their ids.
@@ -45,18 +42,6 @@ type closedSessions struct {
 
 // RememberClosed makes the machine state what UnappliedFor returns.
 func (m *Machine) RememberClosed(clock core.Clock) { m.table.closed = newClosedSessions(clock) }
-
-// UnappliedFor returns a time for a failure with CodeExpired, or zero. If the first copy of the
-// command was sent within that time, no copy was applied, and none will be. For a session that the
-// machine has never had, the time is at most the age of the replica.
-func UnappliedFor(f *core.Failure) time.Duration {
-	if f == nil || f.Code != CodeExpired {
-		return 0
-	}
-	_, text, _ := strings.Cut(f.Message, unappliedInMessage)
-	ms, _ := strconv.ParseInt(strings.TrimSuffix(text, " ms"), 10, 64)
-	return time.Duration(ms) * time.Millisecond
-}
 
 // expired returns the result of an entry that cannot use its session.
 func (t *table) expired(h *Header, user string) core.Result {

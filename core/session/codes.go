@@ -1,17 +1,12 @@
 package session
 
 import (
-	"strings"
-
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 )
 
 // escapePrefix precedes a reserved code that a machine has chosen.
 const escapePrefix = "machine_"
-
-// replyTooLarge begins the message of CodeReply.
-const replyTooLarge = "carried out, but the reply has "
 
 // reserved holds the codes on which nodes and clients act: they repeat the command, log in again,
 // or conclude whether it was carried out. A machine shares core.CodeForbidden with access control.
@@ -29,13 +24,4 @@ func Escape(r core.Result) core.Result {
 		return failure(escapePrefix+f.Code, f.Message)
 	}
 	return r
-}
-
-// escapeRecorded is Escape for an output of limitResult. The records have no mark for a result that
-// it has replaced, so it is recognized by its message.
-func escapeRecorded(r core.Result) core.Result {
-	if f := r.Failure; f != nil && f.Code == CodeReply && strings.HasPrefix(f.Message, replyTooLarge) {
-		return r
-	}
-	return Escape(r)
 }

@@ -3,7 +3,6 @@ package guard
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -92,8 +91,8 @@ func endingsOf(s *access.State, known []ending) (list []ending) {
 func creations(trail []access.Record) map[string]int64 {
 	created := map[string]int64{}
 	for _, r := range trail {
-		if r.Failure == "" && strings.HasPrefix(r.Action, string(access.CreateToken)+" ") {
-			created[r.Action[strings.LastIndexByte(r.Action, ' ')+1:]] = r.Time
+		if id, ok := r.CreatedToken(); ok {
+			created[id] = r.Time
 		}
 	}
 	return created
