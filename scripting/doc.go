@@ -20,11 +20,14 @@
 // Apply, Restore and all parts but views decide replicated results: old logs must replay unchanged.
 // The tests of the whole machine are in internal/behaviour. The other main packages are:
 //
-//	state               collections, the only state that a script keeps between calls
 //	value               the encoding of commands, results and stored values
+//	value/reserved      the names of the reserved calls, and all texts that code may match
 //	lua                 the interpreter of the language from version 6 on
-//	sandbox             the interpreter of version 5, which release 0.1 ran; frozen
+//	luatest             runs the tests of a script, which are written in Lua
+//	gomachine           a state machine of Go functions, in place of a script
 //	replay              tools that run logged calls again: explain, compare and undo
+//	internal/state      collections, the only state that a script keeps between calls
+//	internal/sandbox    the interpreter of version 5, which release 0.1 ran; frozen
 //	internal/bundle     the text of scripts: their files, and errors by file and line
 //	internal/calls      the functions of the script that a request runs
 //	internal/installed  the script that runs: loading, history, libraries, types
@@ -58,6 +61,8 @@
 // number, because NewestLanguage rises with new releases. A machine that NewEmpty made has no
 // script until the log installs one, as on a node: see EncodeInstallIn and EncodePushIn. All nodes
 // must support the version of the language that these entries name; see LanguageOf.
+//
+// ReadSourceFS reads a script that is embedded in the program.
 //
 // Package lua is the interpreter alone; Attach defines fail, json and msgpack in it.
 package scripting

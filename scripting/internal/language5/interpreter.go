@@ -11,6 +11,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
@@ -49,8 +50,8 @@ func (s *interpreter) define(p *sandbox.Program, result lua.LValue) error {
 			"{name = ..., version = 1, commands = {...}, queries = {...}}", article(result))
 	}
 	fields, _ := s.vm.Plain(t)
-	var problems []*sandbox.ScriptError
-	refuse := func(err error) { problems = append(problems, sandbox.Problems(err)...) }
+	var problems []*bundle.ScriptError
+	refuse := func(err error) { problems = append(problems, bundle.Problems(err)...) }
 	for k, v := fields.Next(lua.LNil); k != lua.LNil; k, v = fields.Next(k) {
 		refuse(s.field(p, k, v))
 	}
@@ -65,7 +66,7 @@ func (s *interpreter) define(p *sandbox.Program, result lua.LValue) error {
 		refuse(p.Refuse("the returned table has no commands; " +
 			"add commands = {name = function(...) ... end}"))
 	}
-	return sandbox.Join(problems)
+	return bundle.Join(problems)
 }
 
 func (s *interpreter) field(p *sandbox.Program, k, v lua.LValue) (err error) {
@@ -108,7 +109,7 @@ func (s *interpreter) handlers(
 	if !ok {
 		return nil, p.Refuse("%s is %s; it must be a table of functions", field, article(v))
 	}
-	named, problems := map[string]script.Signature{}, []*sandbox.ScriptError(nil)
+	named, problems := map[string]script.Signature{}, []*bundle.ScriptError(nil)
 	s.functions[kind] = map[string]*lua.LFunction{}
 	fields, _ := s.vm.Plain(t)
 	for k, v := fields.Next(lua.LNil); k != lua.LNil; k, v = fields.Next(k) {
@@ -116,11 +117,11 @@ func (s *interpreter) handlers(
 		if !ok || !script.IsName(string(name)) {
 			err := p.Refuse("%s has a field '%s'; names are letters, digits, _ or -, at most %d",
 				field, shown(k), state.MaxName)
-			problems = append(problems, sandbox.Problems(err)...)
+			problems = append(problems, bundle.Problems(err)...)
 			continue
 		}
 		f, err := handler(p, field+"."+string(name), v)
-		problems = append(problems, sandbox.Problems(err)...)
+		problems = append(problems, bundle.Problems(err)...)
 		if err == nil {
 			named[string(name)] = script.Signature{
 				Parameters: int(f.Proto.NumParameters), Variadic: f.Proto.IsVarArg != 0,
@@ -129,7 +130,7 @@ func (s *interpreter) handlers(
 		}
 	}
 	if len(problems) > 0 {
-		return nil, sandbox.Join(problems)
+		return nil, bundle.Join(problems)
 	}
 	return named, nil
 }

@@ -1,6 +1,7 @@
 package language5
 
 import (
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/sandbox"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
@@ -11,11 +12,11 @@ var globals = []string{"ctx", "emit", "fail", "json", "msgpack", "state", "timer
 // Program is a program of package sandbox.
 type Program struct{ *sandbox.Program }
 
-// Compile checks and compiles a script. Every error is a *sandbox.ScriptError, or several joined.
+// Compile checks and compiles a script. Every error is a *bundle.ScriptError, or several joined.
 // It may return a program with an error.
 func Compile(name string, text []byte) (script.Program, error) {
 	if err := sandbox.SelfTest(); err != nil {
-		return nil, &sandbox.ScriptError{File: name, Message: err.Error()}
+		return nil, &bundle.ScriptError{File: name, Message: err.Error()}
 	}
 	p, err := sandbox.Compile(name, text, globals...)
 	if p == nil {
@@ -34,7 +35,7 @@ func (p Program) Load() (*script.Script, error) {
 	if result == nil {
 		return nil, err
 	}
-	err = sandbox.Join(append(sandbox.Problems(err), sandbox.Problems(s.define(p.Program, result))...))
+	err = bundle.Join(append(bundle.Problems(err), bundle.Problems(s.define(p.Program, result))...))
 	if err == nil {
 		s.findLookups()
 		s.findStores()

@@ -9,7 +9,7 @@ import (
 // Source is the text of a script and the name of its file.
 type Source struct {
 	Name string // the file name, for messages
-	Text []byte // the file, or its sandbox.Bundle with the modules that it requires
+	Text []byte // the file, or its bundle.Bundle with the modules that it requires
 }
 
 // A plan is @push or @upgrade with PlanMark added to the version of the language. It replaces the

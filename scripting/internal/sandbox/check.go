@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
 
 // The parts of an instruction of gopher-lua.
@@ -36,7 +38,7 @@ func eachInstruction(f *lua.FunctionProto, do func(pc int, inst uint32)) {
 // check refuses what can be seen to fail without running it: global variables that are assigned in
 // functions, or read and never defined, and names that a machine must not use. Files that did not
 // compile are left out.
-func (p *Program) check(globals []string) (problems []*ScriptError) {
+func (p *Program) check(globals []string) (problems []*bundle.ScriptError) {
 	known := map[string]bool{concatName: true, powName: true}
 	for _, name := range slices.Concat(globals, slices.Collect(maps.Keys(baseLibrary)),
 		slices.Collect(maps.Keys(libraries))) {
@@ -57,11 +59,13 @@ func (p *Program) check(globals []string) (problems []*ScriptError) {
 }
 
 // checkFunctions checks one file. Unless the known names are complete, others are let pass.
-func (p *Program) checkFunctions(known map[string]bool, complete bool) (problems []*ScriptError) {
+func (p *Program) checkFunctions(
+	known map[string]bool, complete bool,
+) (problems []*bundle.ScriptError) {
 	eachFunction(p.proto, func(f *lua.FunctionProto) {
 		f.IsVarArg &^= lua.VarArgNeedsArg // the table 'arg' of Lua 5.0 costs an allocation per call
 		eachInstruction(f, func(pc int, inst uint32) {
-			var problem *ScriptError
+			var problem *bundle.ScriptError
 			switch opcode(inst) {
 			case lua.OP_SETGLOBAL:
 				problem = p.checkAssigned(f, pc, inst)
@@ -76,7 +80,7 @@ func (p *Program) checkFunctions(known map[string]bool, complete bool) (problems
 	return problems
 }
 
-func (p *Program) checkAssigned(f *lua.FunctionProto, pc int, inst uint32) *ScriptError {
+func (p *Program) checkAssigned(f *lua.FunctionProto, pc int, inst uint32) *bundle.ScriptError {
 	if f == p.proto {
 		return nil
 	}
@@ -86,7 +90,7 @@ func (p *Program) checkAssigned(f *lua.FunctionProto, pc int, inst uint32) *Scri
 
 func (p *Program) checkRead(
 	f *lua.FunctionProto, pc int, inst uint32, known map[string]bool, complete bool,
-) *ScriptError {
+) *bundle.ScriptError {
 	name, line := f.Constants[argBx(inst)].String(), f.DbgSourcePositions[pc]
 	if field := fieldAfter(f, pc); field != "" && absent[name+"."+field] != "" {
 		name, line = name+"."+field, f.DbgSourcePositions[pc+1]

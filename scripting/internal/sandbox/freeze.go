@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
 
 // frozen is a table that can only be read. The table that scripts hold becomes an empty shell, and
@@ -56,7 +58,7 @@ func (v *VM) freeze(result lua.LValue) error {
 	}
 	v.handles = w.handles
 	if len(w.problems) > 0 {
-		return Join(w.problems)
+		return bundle.Join(w.problems)
 	}
 	for _, t := range w.tables {
 		if t != v.globals { // its names cannot be assigned: Compile saw to that
@@ -138,7 +140,7 @@ type walk struct {
 	tables   []*lua.LTable
 	handles  []*lua.LUserData
 	assigns  map[*lua.FunctionProto][]int
-	problems []*ScriptError
+	problems []*bundle.ScriptError
 }
 
 func (w *walk) value(value lua.LValue) {

@@ -50,34 +50,34 @@ type Program struct {
 	callees  map[*ast.IdentExpr]bool // the identifier require in each call of it
 }
 
-// Compile judges and compiles a script, or what Bundle made. The file is for messages; globals are
-// names that the host will Define besides the libraries of the sandbox. The error is a
-// *ScriptError, or Refusals if there are more than one. A Program that comes with an error may be
-// loaded to find more of them, and for nothing else.
+// Compile judges and compiles a script, or what bundle.Bundle made. The file is for messages;
+// globals are names that the host will Define besides the libraries of the sandbox. The error is a
+// *bundle.ScriptError, or bundle.Refusals if there are more than one. A Program that comes with an
+// error may be loaded to find more of them, and for nothing else.
 func Compile(file string, text []byte, globals ...string) (*Program, error) {
 	p := &Program{file: file, modules: map[string]*Program{}}
 	if len(text) > MaxSource {
 		return nil, p.refuse(0, "the script has %d bytes, at most %d are allowed", len(text), MaxSource)
 	}
-	files, err := Unbundle(text)
+	files, err := bundle.Unbundle(text)
 	if err != nil {
 		return nil, p.refuse(0, "%v", err)
 	}
-	var problems []*ScriptError
+	var problems []*bundle.ScriptError
 	for i, f := range files {
 		unit := p
 		if i > 0 {
 			unit = &Program{file: f.Module + ".lua"}
 			p.modules[f.Module] = unit
 		}
-		problems = append(problems, Problems(unit.build(f.Text))...)
+		problems = append(problems, bundle.Problems(unit.build(f.Text))...)
 	}
 	problems = append(problems, p.checkModules()...)
 	problems = append(problems, p.check(globals)...)
 	if slices.ContainsFunc(p.units(), func(u *Program) bool { return u.proto == nil }) {
 		p = nil
 	}
-	return p, Join(problems)
+	return p, bundle.Join(problems)
 }
 
 // units are the script and its modules, in an order that is always the same.
@@ -102,7 +102,7 @@ func (p *Program) build(text []byte) error {
 	if err != nil {
 		return err
 	}
-	var problems []*ScriptError
+	var problems []*bundle.ScriptError
 	eachFunction(proto, func(f *lua.FunctionProto) {
 		trim(f)
 		if len(f.Code) > maxCode {
@@ -112,7 +112,7 @@ func (p *Program) build(text []byte) error {
 	if len(problems) == 0 {
 		p.proto = proto
 	}
-	return Join(problems)
+	return bundle.Join(problems)
 }
 
 // trim gives back what the compiler has made room for, which is ten times what most functions need.
@@ -129,7 +129,7 @@ func (p *Program) Rename(file string) {
 	eachFunction(p.proto, func(f *lua.FunctionProto) { f.SourceName = file })
 }
 
-// Refuse makes the *ScriptError that says what is wrong with the value of the script.
+// Refuse makes the *bundle.ScriptError that says what is wrong with the value of the script.
 func (p *Program) Refuse(format string, args ...any) error {
 	line, last := 0, 0
 	eachInstruction(p.proto, func(pc int, inst uint32) {
@@ -147,12 +147,12 @@ func eachFunction(f *lua.FunctionProto, do func(*lua.FunctionProto)) {
 	}
 }
 
-func (p *Program) refuse(line int, format string, args ...any) *ScriptError {
+func (p *Program) refuse(line int, format string, args ...any) *bundle.ScriptError {
 	return errorAt(p.file, max(0, line), fmt.Sprintf(format, args...))
 }
 
-func errorAt(file string, line int, message string) *ScriptError {
-	return &ScriptError{File: file, Line: line, Message: message}
+func errorAt(file string, line int, message string) *bundle.ScriptError {
+	return &bundle.ScriptError{File: file, Line: line, Message: message}
 }
 
 func (p *Program) parse(text []byte) (chunk []ast.Stmt, err error) {

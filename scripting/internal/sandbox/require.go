@@ -37,9 +37,9 @@ func (p *Program) judgeRequire(node ast.PositionHolder) error {
 		if len(n.Args) == 1 {
 			name, ok = n.Args[0].(*ast.StringExpr)
 		}
-		if !ok || !IsModule(name.Value) {
+		if !ok || !bundle.IsModule(name.Value) {
 			return p.refuse(callee.Line(), "require takes one name in quotes: small letters, digits and _, "+
-				"and / between folders, at most %d", MaxModuleName)
+				"and / between folders, at most %d", bundle.MaxModuleName)
 		}
 		if p.requires == nil {
 			p.requires, p.callees = map[string]int{}, map[*ast.IdentExpr]bool{}
@@ -57,7 +57,7 @@ func (p *Program) judgeRequire(node ast.PositionHolder) error {
 }
 
 // checkModules refuses modules that are not there, and those that require each other in a circle.
-func (p *Program) checkModules() (problems []*ScriptError) {
+func (p *Program) checkModules() (problems []*bundle.ScriptError) {
 	done := map[*Program]bool{}
 	var visit func(u *Program, chain []string)
 	visit = func(u *Program, chain []string) {

@@ -8,7 +8,9 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
 
-func file(module, text string) File { return File{Module: module, Text: []byte(text)} }
+func file(module, text string) bundle.File {
+	return bundle.File{Module: module, Text: []byte(text)}
+}
 
 func TestCompileRefusesADamagedBundle(t *testing.T) {
 	_, err := Compile("x.lua", []byte(bundle.Magic))
@@ -21,19 +23,19 @@ func TestCompileRefusesADamagedBundle(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	for _, c := range []struct {
 		what  string
-		files []File
+		files []bundle.File
 		want  string
 	}{
-		{"missing", []File{file("", "\nrequire 'b'"), file("b", "\n\nrequire 'c'")},
+		{"missing", []bundle.File{file("", "\nrequire 'b'"), file("b", "\n\nrequire 'c'")},
 			"b.lua:3: there is no module 'c'; it would be the file c.lua beside the script"},
-		{"circle", []File{file("", "require 'a'"), file("a", "require 'b'"),
+		{"circle", []bundle.File{file("", "require 'a'"), file("a", "require 'b'"),
 			file("b", "\nrequire 'c'"), file("c", "require 'b' require 'd'"), file("d", "")},
 			"c.lua:1: modules require each other in a circle: b -> c -> b"},
-		{"itself", []File{file("", "require 'a'"), file("a", "require 'a'")},
+		{"itself", []bundle.File{file("", "require 'a'"), file("a", "require 'a'")},
 			"a.lua:1: modules require each other in a circle: a -> a"},
-		{"unused", []File{file("", ""), file("a", "")},
+		{"unused", []bundle.File{file("", ""), file("a", "")},
 			"x.lua: nothing requires the module 'a' of the bundle"},
-		{"all files", []File{file("", "require 'a' local function f() g = 1 end\nreturn os"),
+		{"all files", []bundle.File{file("", "require 'a' local function f() g = 1 end\nreturn os"),
 			file("a", "return valeu, io")},
 			"x.lua:2: os is not available: " + adviceOS + "\n" +
 				"x.lua:1: assignment to the global variable 'g' in a function; use 'local', or " +
@@ -41,22 +43,22 @@ func TestRefusals(t *testing.T) {
 				"a.lua:1: undefined variable 'valeu'; define it with 'local' before its use\n" +
 				"a.lua:1: io is not available: " + adviceFiles},
 		{"a file that does not parse hides only what it may define",
-			[]File{file("", "require 'a' return defined_in_a, os"), file("a", "=")},
+			[]bundle.File{file("", "require 'a' return defined_in_a, os"), file("a", "=")},
 			"a.lua:1: syntax error near '='\nx.lua:1: os is not available: " + adviceOS},
 	} {
-		_, err := Compile("x.lua", Bundle(c.files))
+		_, err := Compile("x.lua", bundle.Bundle(c.files))
 		if err == nil || err.Error() != c.want {
 			t.Errorf("%s: got  %v\nwant %s", c.what, err, c.want)
 		}
-		var first *ScriptError
-		if problems := Problems(err); !errors.As(err, &first) || first != problems[0] {
+		var first *bundle.ScriptError
+		if problems := bundle.Problems(err); !errors.As(err, &first) || first != problems[0] {
 			t.Errorf("%s: errors.As finds %v", c.what, first)
 		}
 	}
 }
 
 func TestRequireRunsAModuleOnce(t *testing.T) {
-	program, err := Compile("x.lua", Bundle([]File{
+	program, err := Compile("x.lua", bundle.Bundle([]bundle.File{
 		file("", "times = 0 local a, b = require 'a', require('a') require 'none'\n"+
 			"return function() return times, a == b, a.n, require 'none' end"),
 		file("a", "times = times + 1 return {n = 7}"), file("none", "times = times + 1"),
