@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"unicode/utf16"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -40,6 +41,27 @@ func write(t *testing.T, namesAndTexts ...string) string {
 		}
 	}
 	return filepath.Join(dir, namesAndTexts[0])
+}
+
+func TestSourceFromFSHasItsModules(t *testing.T) {
+	dir := fstest.MapFS{
+		"m.lua":        {Data: []byte("\ufeff" + mainFile)},
+		"tell.lua":     {Data: []byte(tellFile)},
+		"lib/deep.lua": {Data: []byte(deepFile)},
+		"unused.lua":   {Data: []byte("return 1")},
+	}
+	want := bundle.Bundle([]bundle.File{
+		{Text: []byte(mainFile)},
+		{Module: "lib/deep", Text: []byte(deepFile)},
+		{Module: "tell", Text: []byte(tellFile)},
+	})
+	src, err := ReadSourceFS(dir, "m.lua")
+	if err != nil || src.Name != "m.lua" || !bytes.Equal(src.Text, want) {
+		t.Errorf("got %s with %q, %v; want m.lua with %q", src.Name, src.Text, err, want)
+	}
+	if _, err := ReadSourceFS(dir, "kv"); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v for the name of a built-in machine, want %v", err, os.ErrNotExist)
+	}
 }
 
 // TestSourceNeedsNoFiles runs a machine of three files after they are gone, also on a node that
