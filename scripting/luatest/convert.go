@@ -25,7 +25,7 @@ func (r *Reach) ConvertOwnRows(m *scripting.Machine, src scripting.Source) error
 	return nil
 }
 
-// tryRows tries the functions of convert of src on all rows, as raft-client script push does.
+// tryRows tries the functions of convert of src on all rows, as tidelock script push does.
 func (r *Reach) tryRows(m *scripting.Machine, src scripting.Source, language uint32) error {
 	src.Name = path.Base(src.Name) // its length is limited
 	for cursor, more := "", true; more; {

@@ -43,7 +43,7 @@ func (r *run) start() []lua.Value {
 }
 
 // push is t.push(file): it tries the conversions on all rows and installs the script, as
-// raft-client script push does. The conversions then wait for t.step or t.advance.
+// tidelock script push does. The conversions then wait for t.step or t.advance.
 func (r *run) push() []lua.Value {
 	data, err := r.preparePush(r.source("t.push"), func() error {
 		r.enter("t.push", scripting.Fire())

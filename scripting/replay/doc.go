@@ -7,5 +7,5 @@
 //	NewUndo   the rows that some entries have changed, and the commands that restore them
 //
 // The caller applies the entries, one at a time. A machine has one tool at a time, and no tool
-// changes its digest. raft-client uses them for log explain, script push --replay and log undo.
+// changes its digest. tidelock uses them for log explain, script push --replay and log undo.
 package replay

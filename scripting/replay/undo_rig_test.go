@@ -144,7 +144,7 @@ func (c *undoRun) catchUp(index core.Index) {
 
 func (c *undoRun) plan() (Plan, error) { return c.Plan(c.rig.now * 1e6) }
 
-// carryOut takes the steps of a plan as raft-client does. isDone is false after an interruption.
+// carryOut takes the steps of a plan as tidelock does. isDone is false after an interruption.
 func (c *undoRun) carryOut(p Plan, skips bool) (isDone bool, _ error) {
 	if p.Changed > 0 && !skips {
 		return false, ErrChanged

@@ -130,7 +130,7 @@ func (u *Undo) check(targets []*target) error {
 	case !u.running.Exists():
 		return &RefusalError{Reason: "the machine runs no script"}
 	case u.script.Restore == nil:
-		return &RefusalError{Reason: "the script runs in version 5 of the language; raft-client " +
+		return &RefusalError{Reason: "the script runs in version 5 of the language; tidelock " +
 			"script upgrade changes that"}
 	case u.script.Name == "redis":
 		return &RefusalError{Reason: "the machine redis keeps one key in several rows, which only " +

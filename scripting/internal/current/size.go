@@ -109,7 +109,7 @@ func (l SizeLimit) extend(room, exempted int64) int64 {
 }
 
 // check returns a failure if a size is more than room. Sessions record its text, so that must not
-// change.
+// change, not even the name raft-client.
 func (l SizeLimit) check(size, room int64) *core.Failure {
 	if size <= room {
 		return nil

@@ -74,14 +74,15 @@ func OfRollback(rows Rows, running, next Subject) (warnings []string) {
 			!slices.Contains(mended, m.Name) {
 			warnings = append(warnings, fmt.Sprintf("version %d has convert.%s, and its rows stay in the "+
 				"new form%s; if version %d cannot read that, push a version that converts them back, or "+
-				"after the rollback run raft-client log undo PUSH, where log blame of a row names the push",
+				"after the rollback run tidelock log undo PUSH, where log blame of a row names the push",
 				running.Version, m.Name, unless, next.Version))
 		}
 	}
 	return warnings
 }
 
-// Counted returns a number with a noun, which gets an s unless the number is 1.
+// Counted returns a number with a noun, which gets an s unless the number is 1. It does not group
+// digits as english.Plural does, because answers to reserved queries have its result.
 func Counted(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

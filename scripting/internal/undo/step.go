@@ -1,4 +1,4 @@
-// Package undo has the replicated half of raft-client log undo: the command that gives rows their
+// Package undo has the replicated half of tidelock log undo: the command that gives rows their
 // earlier values, and the guard that keeps it from overwriting a later write. Package replay finds
 // the rows and their values in the log.
 //

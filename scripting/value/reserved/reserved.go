@@ -202,7 +202,7 @@ func SeedAt(name string) int {
 	return 0
 }
 
-// Undo is the command by which raft-client log undo gives rows their earlier values, from
+// Undo is the command by which tidelock log undo gives rows their earlier values, from
 // core.LevelUndo on. Package replay makes it.
 const Undo = "@undo"
 
