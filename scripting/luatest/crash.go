@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // IsCrash reports whether a failure is one that a script cannot choose with fail: an error of Lua,
@@ -14,16 +14,11 @@ import (
 func IsCrash(f *core.Failure) bool {
 	return f != nil && (f.Code == scripting.Error || f.Code == scripting.Limit ||
 		f.Code == scripting.UnknownCommand || f.Code == scripting.UnknownQuery ||
-		f.Code == scripting.BadArguments && miscounted().MatchString(f.Message))
+		reserved.IsMiscounted(f))
 }
 
 // timerTopic is the topic of events about timers whose command failed.
 const timerTopic = "@timer"
-
-// miscounted matches the messages of the machine for a wrong number of arguments. Their code does
-// not identify them, because scripts may use it too.
-var miscounted = quote.Pattern(
-	`^[\w-]+ (takes|needs) \d+ arguments, got \d+$|^got \d+ arguments, want at most \d+; usage: `)
 
 // TimerCrash returns an error if an event reports a timer whose command has crashed, as IsCrash
 // defines it. For other events it returns nil.

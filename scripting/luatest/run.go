@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Failure is the failure of a test or a workload.
@@ -23,20 +23,13 @@ type Failure struct {
 // Error returns file:line: message.
 func (f *Failure) Error() string { return f.Place + ": " + f.Message }
 
-// located matches the file and line at the beginning of a message of the interpreter.
-var located = quote.Pattern(`^([^\s:]+\.lua:\d+):? ((?s:.*))$`)
-
 // failure converts an error in a function that begins at a line to a Failure.
 func (s *suite) failure(f *File, err error, line int) *Failure {
-	text := s.values.Failure(err)
-	rest, ok := strings.CutPrefix(text, f.Path) // which may have blanks
-	if parts := located().FindStringSubmatch("_test.lua" + rest); ok && parts != nil {
-		return &Failure{f.Path + strings.TrimPrefix(parts[1], "_test.lua"), parts[2]}
+	place, text, ok := reserved.CutPlace(s.values.Failure(err), f.Path)
+	if !ok {
+		place = fmt.Sprintf("%s:%d", f.Path, line)
 	}
-	if parts := located().FindStringSubmatch(text); parts != nil {
-		return &Failure{parts[1], parts[2]}
-	}
-	return &Failure{fmt.Sprintf("%s:%d", f.Path, line), text}
+	return &Failure{place, text}
 }
 
 // run is a running test.

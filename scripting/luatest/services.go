@@ -5,12 +5,11 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Services answers calls to outside services with the functions in the field services of a test
@@ -206,11 +205,10 @@ func CheckAnswer(m *scripting.Machine, command []byte) (outcome string, _ error)
 	if err != nil || len(held) == 0 {
 		return "", err
 	}
-	code, message, _ := strings.Cut(held[0].Held, ": ")
-	if f := (&core.Failure{Code: code, Message: message}); IsCrash(f) {
-		err = fmt.Errorf("%s had a script error on the answer %d of %s: "+
-			"%w", held[0].Command, held[0].Status,
-			held[0].Service, f)
+	f := reserved.HeldFailure(held[0].Held)
+	if IsCrash(f) {
+		err = fmt.Errorf("%s had a script error on the answer %d of %s: %w", held[0].Command,
+			held[0].Status, held[0].Service, f)
 	}
-	return "held:" + code, err
+	return "held:" + f.Code, err
 }

@@ -1,10 +1,6 @@
 package replay
 
-import (
-	"fmt"
-
-	"github.com/tidelock-raft/tidelock/core/quote"
-)
+import "fmt"
 
 // delta is a place at which two values differ.
 type delta struct {
@@ -46,17 +42,6 @@ func showEmpty(v any) string {
 }
 
 func exactly(a, b string) bool { return a == b }
-
-// lineNumbers matches the places and the names of variables that the interpreter puts into
-// messages.
-var lineNumbers = quote.Pattern(
-	`(\.lua:|function of line )\d+|(?:local|upvalue) '\w+'( \(an? \w+ value\))`)
-
-// butForLines reports whether two texts are equal except for those parts of errors.
-func butForLines(a, b string) bool {
-	const rest = "$1$2"
-	return a == b || lineNumbers().ReplaceAllString(a, rest) == lineNumbers().ReplaceAllString(b, rest)
-}
 
 // diff returns the places at which two results of decode differ.
 func diff(path string, a, b any, isSame func(a, b string) bool) (all []delta) {

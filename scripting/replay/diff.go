@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Difference is one thing that a call does differently in another script.
@@ -125,7 +126,7 @@ func (d *differ) compareFailures(was, now *outcome) {
 		field = "no longer fails with " + a.Code
 	case a == nil || a.Code != b.Code:
 		field = "now fails with " + b.Code
-	case !butForLines(a.Message, b.Message):
+	case !reserved.EqualButForLines(a.Message, b.Message):
 		field = "the message of " + a.Code
 	}
 	if field != "" {
@@ -170,7 +171,7 @@ func (o *outcome) ending() string {
 }
 
 func (d *differ) compareValues(field, where string, was, now any) {
-	for _, x := range diff(where, was, now, butForLines) {
+	for _, x := range diff(where, was, now, reserved.EqualButForLines) {
 		d.all = append(d.all, x.difference(field+x.field))
 	}
 }
@@ -251,7 +252,7 @@ func compareLists[T any](d *differ, was, now []T, describe func(*T) (name string
 		a, b := values[0][name], values[1][name]
 		for i := range max(len(a), len(b)) {
 			x, y := itemAt(a, i), itemAt(b, i)
-			switch deltas := diff(name, x, y, butForLines); {
+			switch deltas := diff(name, x, y, reserved.EqualButForLines); {
 			case len(deltas) == 0:
 			case show(x) == show(y): // they are cut before the difference
 				d.all = append(d.all, deltas[0].difference(name))

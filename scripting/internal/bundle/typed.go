@@ -96,7 +96,7 @@ func Explain(file string, text []byte, err error) error {
 	problems := slices.Clone(Problems(err))
 	files, _ := Unbundle(text)
 	for i, p := range problems {
-		if !strings.HasPrefix(p.Message, "Invalid token") {
+		if !isInvalidToken(p) {
 			continue
 		}
 		for n, f := range files {

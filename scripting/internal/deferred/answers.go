@@ -111,7 +111,7 @@ func (o *Outside) deliver(
 	if failure != nil {
 		c.Held = failure.Error()
 		if o.AllowsWaiting() && names.IsNoRoom(failure.Code) {
-			c.Held = script.WaitingForRoom + c.Held
+			c.Held = names.HeldForRoom + c.Held
 		}
 		o.box().Add(&c)
 		o.Space.Commit()
@@ -208,7 +208,7 @@ func (o *Outside) forbidCall(a *requests.Arguments) core.Result {
 		return script.Failed(requests.NoCall, fmt.Sprintf("there is no pending request %q", id))
 	}
 	o.box().Remove(&c)
-	c.Held = script.Forbidden + reason
+	c.Held = names.HeldAsForbidden + reason
 	o.box().Add(&c)
 	o.Space.Commit()
 	return core.Result{Value: o.Writer.Nothing}

@@ -6,6 +6,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // PublishWaiting updates the result of State.AwaitsRoom after a batch, and reports whether it has
@@ -54,7 +55,7 @@ func (o *Outside) waitingCalls(yield func(script.OutsideCall) bool) {
 				break
 			}
 			lo = page[0].Key + "\x00"
-			if c := script.DecodeOutsideCall(page[0]); script.WaitsForRoom(&c) && !yield(c) {
+			if c := script.DecodeOutsideCall(page[0]); reserved.IsHeldForRoom(c.Held) && !yield(c) {
 				return
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // OutboxName is the collection of the calls to outside services. A script with a service declares
@@ -71,14 +72,8 @@ type OutsideCall struct {
 
 // IsForbidden reports whether the call is held because a node was not allowed to send it.
 func (c *OutsideCall) IsForbidden() bool {
-	return c.Status == 0 && strings.HasPrefix(c.Held, Forbidden)
+	return c.Status == 0 && reserved.IsHeldAsForbidden(c.Held)
 }
-
-// WaitingForRoom begins OutsideCall.Held of a call whose answer runs again once there is room.
-const WaitingForRoom = "waiting-for-room: "
-
-// WaitsForRoom reports whether a call is held for that reason.
-func WaitsForRoom(c *OutsideCall) bool { return strings.HasPrefix(c.Held, WaitingForRoom) }
 
 // Key returns the idempotency key of the call. It depends only on the stored call, so it stays the
 // same when a restore or a recovery moves the state to another group. Indexes and terms repeat
@@ -350,7 +345,7 @@ func (o Outbox) write(c *OutsideCall, sign int) {
 	if c.IsForbidden() {
 		o.count(forbiddenCounts+c.Service, change)
 	}
-	if WaitsForRoom(c) {
+	if reserved.IsHeldForRoom(c.Held) {
 		bytes := len(c.Held) + len(c.AnswerHeaders)
 		if c.Answer != nil {
 			bytes += len(*c.Answer)

@@ -15,10 +15,6 @@ const (
 	MaxAnswerHeaders = 8 << 10 // bytes of the headers of an answer that a script gets
 )
 
-// Forbidden begins the reason of a request that is held because the node's configuration does not
-// allow it.
-const Forbidden = "forbidden: "
-
 // OutsideRequest is what service:request stores besides the body. It is zero for service:call.
 type OutsideRequest struct {
 	Method  string

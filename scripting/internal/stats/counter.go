@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Kind says how a function was called.
@@ -169,7 +170,7 @@ func (c *Counter) Recorder() *Recorder {
 func (c *Counter) Crashed(steps int64, f *core.Failure) {
 	line := c.newLine()
 	line.Code, line.Text, line.Traceback = f.Code, f.Message, c.traceback
-	line.Place = placeOf(f.Message, c.traceback)
+	line.Place = reserved.PlaceOf(f.Message, c.traceback)
 	t := c.end(steps)
 	t.streak++
 	c.add(event{of: t, line: line})

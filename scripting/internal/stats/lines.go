@@ -3,7 +3,6 @@ package stats
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -40,24 +39,6 @@ func (l *Line) size() int {
 		n += len(call)
 	}
 	return n
-}
-
-// placeOf returns the file and line of an error, if they are known.
-func placeOf(message string, traceback []string) string {
-	place, _, _ := strings.Cut(message, ": ")
-	if isPlace(place) {
-		return place
-	}
-	if len(traceback) > 0 {
-		place, _, _ = strings.Cut(traceback[0], " in ")
-		return place
-	}
-	return ""
-}
-
-func isPlace(s string) bool {
-	file := strings.TrimRight(s, "0123456789")
-	return file != s && strings.HasSuffix(file, ".lua:")
 }
 
 // lines holds the newest lines of a replica. Neither printed lines nor malformed input, which

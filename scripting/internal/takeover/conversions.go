@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
@@ -97,13 +96,3 @@ func IsStopped(v *state.View, number int, c script.Conversion) bool {
 	val, _ := v.Get(number, script.Raw(c.Next))
 	return script.RowSum(val) == c.Failed
 }
-
-// The failures of a conversion that has met the memory bound.
-const (
-	noMemoryForRows = core.CodeMemoryFull + ": a node has no memory for the converted rows. " +
-		"Delete rows, or give the nodes more memory; "
-	// StoredLackOfMemory is part of the state, so it must never change.
-	StoredLackOfMemory = noMemoryForRows + "machine set --max-size then continues the conversion"
-	// ShownLackOfMemory replaces it in the answers to queries.
-	ShownLackOfMemory = noMemoryForRows + "the conversion then continues by itself"
-)

@@ -8,6 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // When a script with a function in convert takes over, a companion of that map gets a cursor; see
@@ -115,7 +116,7 @@ func (b *Builder) convertRows(number int, was script.Conversion) script.Conversi
 	next := b.page[fitting]
 	now = script.Conversion{Next: next.Key, Earlier: was.Earlier}
 	if fitting == 0 {
-		now.Failure, now.Failed = takeover.StoredLackOfMemory, script.RowSum(next.Val)
+		now.Failure, now.Failed = reserved.StoredLackOfMemory, script.RowSum(next.Val)
 		b.conversionRoom.note(number, byFirstRow)
 	}
 	return now
@@ -212,7 +213,7 @@ func (b *Builder) WatchConversions(frees bool) (goOn bool) {
 			continue
 		}
 		n.stopped = append(n.stopped, name)
-		if now.Failure == takeover.StoredLackOfMemory {
+		if reserved.WaitsForMemory(now.Failure) {
 			n.waiting = append(n.waiting, name)
 			if n.least == 0 || growth < n.least {
 				n.least = max(growth, 1)

@@ -66,7 +66,7 @@ func (v *View) evaluate(source string, limit time.Duration) core.Result {
 	case isLate:
 		result = script.Failed(script.Limit, fmt.Sprintf("eval: more than %v; read fewer rows, by a "+
 			"range or an index", limit))
-	case f.Code == script.Limit && strings.HasSuffix(f.Message, " of memory"):
+	case names.ExceedsMemory(f):
 		f.Message += "; a loop with pairs() holds one row at a time"
 	}
 	result.Failure.Message += output.beforeFailure()

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Script answers the query @script.
@@ -76,8 +77,8 @@ func (v *View) Progress(a *requests.Arguments) core.Result {
 
 // shownFailure returns the failure of a conversion for the answer to a query.
 func shownFailure(c script.Conversion) string {
-	if c.Failure == takeover.StoredLackOfMemory {
-		return takeover.ShownLackOfMemory
+	if reserved.WaitsForMemory(c.Failure) {
+		return reserved.ShownLackOfMemory
 	}
 	return c.Failure
 }

@@ -1,6 +1,6 @@
 // Package reserved (not meant for users) names the calls of a Lua machine that other packages make
-// or recognize. No script can declare a name that begins with @. The package also recognizes the
-// failures of machines that lack a call.
+// or recognize. No script can declare a name that begins with @. texts.go recognizes the replicated
+// failures that differ only in their wording.
 //
 // Package scripting answers these calls.
 package reserved

@@ -92,3 +92,17 @@ func errorOf(r core.Result) error {
 	}
 	return fmt.Errorf("call: %w", r.Failure)
 }
+
+func TestCutPlace(t *testing.T) {
+	for _, c := range []struct{ message, place, rest string }{
+		{"my dir/a_test.lua:7: wrong", "my dir/a_test.lua:7", "wrong"},
+		{"lib/b.lua:12: two\nlines", "lib/b.lua:12", "two\nlines"},
+		{"other dir/b.lua:12: wrong", "", "other dir/b.lua:12: wrong"},
+		{"wrong", "", "wrong"},
+	} {
+		place, rest, ok := reserved.CutPlace(c.message, "my dir/a_test.lua")
+		if place != c.place || rest != c.rest || ok != (c.place != "") {
+			t.Errorf("%q: got %q, %q, %v; want %q, %q", c.message, place, rest, ok, c.place, c.rest)
+		}
+	}
+}

@@ -1,0 +1,167 @@
+package reserved
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// This file has the code that decides by the wording of a machine's texts. The failures of commands
+// and the reasons in the state are replicated, so they can get neither a code of their own nor
+// another wording: old logs must replay to equal digests.
+
+// LacksCommand reports whether err says that a script has no command of this name. For a reserved
+// name it means that the script runs in a version of the language without that command.
+func LacksCommand(err error, name string) bool {
+	f, ok := errors.AsType[*core.Failure](err)
+	return ok && f.Code == "unknown_command" && strings.Contains(f.Message, "'"+name+"'")
+}
+
+// NeedsScript reports whether err is the refusal of a reserved call by a machine that is written
+// in Go.
+func NeedsScript(err error) bool {
+	return strings.Contains(unknownCall(err), " is written in Go,")
+}
+
+// NeedsNewerKV reports whether err says that the script kv lacks a command or a query.
+func NeedsNewerKV(err error) bool { return strings.HasPrefix(unknownCall(err), "kv has no ") }
+
+// unknownCall returns the message of a failure for an unknown command or query, and else "".
+func unknownCall(err error) string {
+	f, ok := errors.AsType[*core.Failure](err)
+	if !ok || f.Code != "unknown_command" && f.Code != "unknown_query" {
+		return ""
+	}
+	return f.Message
+}
+
+var miscounted = quote.Pattern(
+	`^[\w-]+ (takes|needs) \d+ arguments, got \d+$|^got \d+ arguments, want at most \d+; usage: `)
+
+// IsMiscounted reports whether the machine has refused a call for its number of arguments. The code
+// does not tell, because scripts may use it too.
+func IsMiscounted(f *core.Failure) bool {
+	return f.Code == "bad_arguments" && miscounted().MatchString(f.Message)
+}
+
+// ExceedsMemory reports whether a call has ended at its limit of memory, and not at another limit.
+func ExceedsMemory(f *core.Failure) bool {
+	return f.Code == "limit" && strings.HasSuffix(f.Message, " of memory")
+}
+
+var refusedOption = quote.Pattern(`^([\w.]+) has no option '(\w+)'`)
+
+// RefusedOption returns the function and the option of a message which says that the one lacks the
+// other.
+func RefusedOption(message string) (function, option string, ok bool) {
+	found := refusedOption().FindStringSubmatch(message)
+	if found == nil {
+		return "", "", false
+	}
+	return found[1], found[2], true
+}
+
+// PlaceOf returns the "file:line" of a Lua error, from its message or else from its traceback. It
+// returns "" if neither has one.
+func PlaceOf(message string, traceback []string) string {
+	place, _, _ := strings.Cut(message, ": ")
+	if file := strings.TrimRight(place, "0123456789"); file != place &&
+		strings.HasSuffix(file, ".lua:") {
+		return place
+	}
+	if len(traceback) == 0 {
+		return ""
+	}
+	place, _, _ = strings.Cut(traceback[0], " in ")
+	return place
+}
+
+var located = quote.Pattern(`^([^\s:]+\.lua:\d+):? ((?s:.*))$`)
+
+// CutPlace splits the message of a Lua error into "file:line" and the rest. The name of the file
+// has no blanks, unless it is path.
+func CutPlace(message, path string) (place, rest string, ok bool) {
+	const stand = "_.lua" // for path
+	after, hasPath := strings.CutPrefix(message, path)
+	if parts := located().FindStringSubmatch(stand + after); hasPath && parts != nil {
+		return path + strings.TrimPrefix(parts[1], stand), parts[2], true
+	}
+	if parts := located().FindStringSubmatch(message); parts != nil {
+		return parts[1], parts[2], true
+	}
+	return "", message, false
+}
+
+var lineNumbers = quote.Pattern(
+	`(\.lua:|function of line )\d+|(?:local|upvalue) '\w+'( \(an? \w+ value\))`)
+
+// EqualButForLines reports whether two texts are equal except for the line numbers and the names of
+// variables that the interpreter puts into messages.
+func EqualButForLines(a, b string) bool {
+	const rest = "$1$2"
+	return a == b || lineNumbers().ReplaceAllString(a, rest) == lineNumbers().ReplaceAllString(b, rest)
+}
+
+// These begin the stored reason of an outside call that is held.
+const (
+	// HeldAsForbidden is for a request that the configuration of a node does not allow.
+	HeldAsForbidden = "forbidden: "
+	// HeldForRoom is for a call whose answer runs again once there is room.
+	HeldForRoom = "waiting-for-room: "
+)
+
+// IsHeldAsForbidden reports whether a reason begins with HeldAsForbidden.
+func IsHeldAsForbidden(reason string) bool { return strings.HasPrefix(reason, HeldAsForbidden) }
+
+// IsHeldForRoom reports whether a reason begins with HeldForRoom.
+func IsHeldForRoom(reason string) bool { return strings.HasPrefix(reason, HeldForRoom) }
+
+// HeldFailure returns the failure in the reason of a call that is held because its answer failed.
+func HeldFailure(reason string) *core.Failure {
+	code, message, _ := strings.Cut(reason, ": ")
+	return &core.Failure{Code: code, Message: message}
+}
+
+// The failures of a conversion that has met the memory bound.
+const (
+	noMemoryForRows = core.CodeMemoryFull + ": a node has no memory for the converted rows. " +
+		"Delete rows, or give the nodes more memory; "
+	// StoredLackOfMemory is the one in the state.
+	StoredLackOfMemory = noMemoryForRows + "machine set --max-size then continues the conversion"
+	// ShownLackOfMemory replaces it in the answers to queries.
+	ShownLackOfMemory = noMemoryForRows + "the conversion then continues by itself"
+)
+
+// WaitsForMemory reports whether the stored failure of a conversion is StoredLackOfMemory.
+func WaitsForMemory(failure string) bool { return failure == StoredLackOfMemory }
+
+// The warnings and notes of the query Losses are sentences without a code. Clients and nodes of 0.9
+// know some of them by these words, which therefore stay, also the name raft-client. The machine
+// builds its sentences from them.
+const (
+	// NoteFirstScript begins the warning that a script replaces that of a machine without rows.
+	NoteFirstScript = "the machine has stored no row"
+	// NoteOldExport begins a note about earlier clients, which only nodes of version 0.9 send.
+	NoteOldExport = "raft-client export of"
+	// NoteMigrated is in the note that a migrate would run on data that is migrated already.
+	NoteMigrated = "was rolled back, and the data has stayed migrated"
+	// NoteListTimers ends the warning that timers will be held.
+	NoteListTimers = "raft-client timers list"
+	// NoteListCalls ends the warning that outside calls will be held.
+	NoteListCalls = "raft-client calls list"
+)
+
+// IsHarmless reports whether a sentence of Losses is about something other than harm to the data.
+func IsHarmless(note string) bool {
+	return strings.HasPrefix(note, NoteFirstScript) || strings.HasPrefix(note, NoteOldExport)
+}
+
+// RepeatsMigration reports whether a text has the sentence of Losses with NoteMigrated.
+func RepeatsMigration(text string) bool { return strings.Contains(text, NoteMigrated) }
+
+// EndsWithCommand reports whether a sentence of Losses ends with a command for the machine.
+func EndsWithCommand(note string) bool {
+	return strings.HasSuffix(note, NoteListTimers) || strings.HasSuffix(note, NoteListCalls)
+}
