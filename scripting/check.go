@@ -23,7 +23,7 @@ type Finding struct {
 
 // Name returns the name of a warning, such as lost-change, with which its message ends in brackets.
 // The comment "-- tidelock: ignore NAME" silences it. An error has no name.
-func (f Finding) Name() string { return bundle.NameOf(f.Message) }
+func (f Finding) Name() string { return bundle.NameOf(f.ScriptError) }
 
 // Check returns the errors for which New would refuse a script or, without errors, warnings, each
 // with file and line. A syntax error hides the errors after it, and errors in the source hide those

@@ -108,7 +108,7 @@ func (t tapped) migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Fa
 // spareCalls is how many calls' steps tapped.Invariant may take in a state without rows.
 const spareCalls = 1000
 
-func (t tapped) Invariant() string {
+func (t tapped) Invariant() *core.Failure {
 	s, calls := t.m.state.Writer, int64(spareCalls)
 	for number := range s.Collections {
 		calls += int64(t.m.state.Live.Len(number))
@@ -121,7 +121,7 @@ func (t tapped) Invariant() string {
 	const unlimited = 1 << 55 // leaves room for the multiples that the interpreter computes
 	s.Caller = script.Caller{}
 	s.Limit(script.Usage{Steps: min(calls, unlimited/limits.Steps) * limits.Steps, Bytes: unlimited})
-	return takeover.OutcomeOf(t.m.Invariant())
+	return t.m.Invariant()
 }
 
 func (t tapped) SizeCheck() func() *core.Failure {

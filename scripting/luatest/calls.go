@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
@@ -117,19 +119,26 @@ func (r *run) enter(what string, data []byte) lua.Value {
 }
 
 // printer passes the output of the machine to a function, line by line.
-type printer func(line string)
+type printer struct {
+	print func(line string)
+	warn  func(place, text string) // takes warnings instead; may be nil
+}
 
 // Accepts implements scripting.Printer.
-func (p printer) Accepts(bool) bool { return true }
+func (p *printer) Accepts(bool) bool { return true }
 
 // Print implements scripting.Printer.
-func (p printer) Print(o scripting.Output) {
-	if o.Place != "" {
-		p(fmt.Sprintf("%s: %s", o.Place, o.Text))
+func (p *printer) Print(o scripting.Output) {
+	if o.Warning != "" && p.warn != nil {
+		p.warn(o.Place, strings.TrimPrefix(o.Text, script.WarningPrefix))
 		return
 	}
-	p(o.Text)
+	if o.Place != "" {
+		p.print(fmt.Sprintf("%s: %s", o.Place, o.Text))
+		return
+	}
+	p.print(o.Text)
 	for _, call := range o.Traceback {
-		p("  " + call)
+		p.print("  " + call)
 	}
 }

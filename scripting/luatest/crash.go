@@ -5,6 +5,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -20,22 +21,27 @@ func IsCrash(f *core.Failure) bool {
 // timerTopic is the topic of events about timers whose command failed.
 const timerTopic = "@timer"
 
+// failedTimer is the value of such an event.
+type failedTimer struct {
+	Command string `msgpack:"command"`
+	Code    string `msgpack:"code"`
+	Message string `msgpack:"message"`
+}
+
 // TimerCrash returns an error if an event reports a timer whose command has crashed, as IsCrash
 // defines it. For other events it returns nil.
 func TimerCrash(e scripting.Event) error {
 	if e.Topic != timerTopic {
 		return nil
 	}
-	decoded, err := scripting.DecodeValue(e.Value)
+	t, err := govalue.Decode[failedTimer](e.Value)
 	if err != nil {
 		return fmt.Errorf("decode the failure of a timer: %w", err)
 	}
-	fields, _ := decoded.(map[string]any)
-	f := &core.Failure{Code: fmt.Sprint(fields["code"]), Message: fmt.Sprint(fields["message"])}
-	if !IsCrash(f) {
-		return nil
+	if f := (&core.Failure{Code: t.Code, Message: t.Message}); IsCrash(f) {
+		return timerCrash(t.Command, f)
 	}
-	return timerCrash(fmt.Sprint(fields["command"]), f)
+	return nil
 }
 
 func timerCrash(command string, f *core.Failure) error {

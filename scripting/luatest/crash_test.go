@@ -2,6 +2,7 @@ package luatest
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -127,5 +128,37 @@ func TestLanguageIsChosen(t *testing.T) {
 	}
 	if _, err := NewIn(machine, machine, 4); !errors.Is(err, scripting.ErrLanguage) {
 		t.Errorf("got %v, want ErrLanguage", err)
+	}
+}
+
+func TestTimerWithAnyArgumentsIsFollowed(t *testing.T) {
+	const machine = `return { name = "any", version = 1, commands = {
+	  set = function() timer.at(ctx.time() + 864e5, "boom", %s) end,
+	  boom = function(...) error("boom") end } }`
+	for _, arguments := range []string{
+		`nil, false, "\255"`, `2^60, -0.5, 1/0, 0/0`, `{}, { [2] = 1, a = {} }`,
+		`json.object(), { a = json.null }`,
+	} {
+		err := runOne(t, fmt.Sprintf(machine, arguments),
+			`return { tests = { one = function(t) t.call("set") end } }`)
+		if err == nil || !strings.Contains(err.Error(), "the timer of boom had a script error") {
+			t.Errorf("%s: got %v, want the crash of the timer", arguments, err)
+		}
+	}
+}
+
+func TestPrintedLineIsNoWarning(t *testing.T) {
+	f := suiteOf(t, `return { name = "m", version = 1, commands = { go = function()
+	  print("warning: mine [ignored-argument]")
+	  return math.floor(1.5, 2) end } }`,
+		`return { tests = { one = function(t) t.call("go") end } }`)
+	var printed, warned []string
+	f.OnSuspicion = func(place, text string) { warned = append(warned, place+" "+text) }
+	if err := f.Run(f.Tests[0], func(line string) { printed = append(printed, line) }); err != nil {
+		t.Fatal(err)
+	}
+	if len(printed) != 1 || !strings.HasSuffix(printed[0], ":2: warning: mine [ignored-argument]") ||
+		len(warned) != 1 || !strings.Contains(warned[0], ".lua:3 math.floor") {
+		t.Errorf("got %q and the warnings %q, want line 2 printed, and line 3 warned of", printed, warned)
 	}
 }

@@ -71,6 +71,10 @@ type File struct {
 	// script. The text begins with the file and the line.
 	OnWarning func(text string)
 
+	// OnSuspicion, if set, gets the warnings about the running script in place of the function print
+	// of Run, unless that is nil. place is "file:line".
+	OnSuspicion func(place, text string)
+
 	language     uint32 // the machine's language version
 	name         string // of the machine
 	version      int    // likewise

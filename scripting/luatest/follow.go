@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -32,10 +33,7 @@ func endlessAt(ms int64) error { return fmt.Errorf("timers fire at %d ms and %w"
 // besides its schedules. It grows with the pending timers, so that these leave times for the timers
 // that they set.
 func TimesToFollow(m *scripting.Machine) int {
-	query, _ := scripting.EncodeCall(reserved.Timers, 0) // a number can be encoded
-	list, _ := queryAs[map[string]any](m, query)         // it fails only for wrong arguments
-	pending, _ := list["count"].(int64)
-	return maxDrained + timesPerTimer*min(int(pending), maxFollowed)
+	return maxDrained + timesPerTimer*min(queryTimers(m, 0).Count, maxFollowed)
 }
 
 // FollowTimers fires the timers of a machine from a time on, as they fire after a test, and records
@@ -71,31 +69,36 @@ type follower struct {
 	madeUp int
 }
 
+// timerPage is the answer of reserved.Timers.
+type timerPage struct {
+	Count  int           `msgpack:"count"`
+	Timers []listedTimer `msgpack:"timers"`
+}
+
 // listedTimer is a pending timer.
 type listedTimer struct {
-	id, command           string
-	due                   int64
-	isSchedule, catchesUp bool
+	ID         string `msgpack:"id"`
+	Due        int64  `msgpack:"due"`
+	Call       []any  `msgpack:"call"` // the command and its arguments
+	IsSchedule bool   `msgpack:"schedule"`
+	CatchesUp  bool   `msgpack:"catch_up"`
+}
+
+func (t listedTimer) command() string { return t.Call[0].(string) }
+
+// queryTimers asks reserved.Timers, which fails only for wrong arguments.
+func queryTimers(m *scripting.Machine, args ...any) timerPage {
+	query, _ := scripting.EncodeCall(reserved.Timers, args...)
+	page, _ := govalue.Decode[timerPage](m.Query(query).Value)
+	return page
 }
 
 // listTimers returns up to maxFollowed timers of a kind of reserved.Timers.
 func listTimers(m *scripting.Machine, kind string) (all []listedTimer) {
-	for after := ""; len(all) < maxFollowed; after = all[len(all)-1].id {
-		query, _ := scripting.EncodeCall(reserved.Timers, timersPerPage, kind, after) // as above
-		answer, _ := queryAs[map[string]any](m, query)
-		page, _ := answer["timers"].([]any)
-		for _, element := range page {
-			fields, _ := element.(map[string]any)
-			t := listedTimer{isSchedule: fields["schedule"] == true, catchesUp: fields["catch_up"] == true}
-			t.id, _ = fields["id"].(string)
-			t.due, _ = fields["due"].(int64)
-			if call, _ := fields["call"].([]any); len(call) > 0 {
-				t.command, _ = call[0].(string)
-			}
-			all = append(all, t)
-		}
-		if count, _ := answer["count"].(int64); len(page) == 0 || len(all) == int(count) ||
-			kind == "schedules" {
+	for after := ""; len(all) < maxFollowed; after = all[len(all)-1].ID {
+		page := queryTimers(m, timersPerPage, kind, after)
+		all = append(all, page.Timers...)
+		if len(page.Timers) == 0 || len(all) == page.Count || kind == "schedules" {
 			break
 		}
 	}
@@ -128,12 +131,12 @@ func (f *follower) follow(end int64) error {
 			to, left = other, &punctual
 		case ok && leaps > 0 && len(schedules) > 0:
 			if pending = f.stillAhead(pending, end); len(pending) > 0 {
-				to, left = pending[0].due, &leaps
+				to, left = pending[0].Due, &leaps
 			}
 		}
 		for _, t := range schedules {
-			if f.moves[t.command] < maxDrained && t.due < to {
-				to, left = t.due, nil
+			if f.moves[t.command()] < maxDrained && t.Due < to {
+				to, left = t.Due, nil
 			}
 		}
 		if to > end {
@@ -157,14 +160,14 @@ func (f *follower) follow(end int64) error {
 // stillAhead returns those of some timers that are due after now. Once there are none, it lists the
 // pending timers anew: those that are due until a time, and are not of schedules.
 func (f *follower) stillAhead(timers []listedTimer, end int64) []listedTimer {
-	for len(timers) > 0 && timers[0].due <= f.now {
+	for len(timers) > 0 && timers[0].Due <= f.now {
 		timers = timers[1:]
 	}
 	if len(timers) > 0 {
 		return timers
 	}
 	return slices.DeleteFunc(listTimers(f.machine, "pending"), func(t listedTimer) bool {
-		return t.isSchedule || t.due > end
+		return t.IsSchedule || t.Due > end
 	})
 }
 
@@ -177,11 +180,11 @@ func (f *follower) move(to int64, schedules []listedTimer) error {
 	}
 	var behind []string // schedules that catch up, and have no moves left
 	for _, t := range schedules {
-		if t.due > f.now {
+		if t.Due > f.now {
 			continue
 		}
-		if f.moves[t.command]++; t.catchesUp && f.moves[t.command] > maxDrained {
-			behind = append(behind, t.command)
+		if f.moves[t.command()]++; t.CatchesUp && f.moves[t.command()] > maxDrained {
+			behind = append(behind, t.command())
 		}
 	}
 	if err := f.fireDue(behind); err != nil || f.after == nil {
@@ -194,7 +197,7 @@ func (f *follower) move(to int64, schedules []listedTimer) error {
 func (f *follower) fireDue(behind []string) error {
 	for all, atOnce := 0, 0; all < maxFirings && atOnce < maxAtOnce; all, atOnce = all+1, atOnce+1 {
 		for ; f.madeUp >= maxMadeUp && len(behind) > 0; behind = behind[1:] {
-			skip, _ := scripting.EncodeCall(reserved.Timers, "skip", behind[0]) // as above
+			skip, _ := scripting.EncodeCall(reserved.Timers, "skip", behind[0]) // texts can be encoded
 			if _, err := f.apply(f.now, skip); err != nil {
 				return err
 			}

@@ -68,12 +68,12 @@ func (r *Reach) noteLeft(m *scripting.Machine, before, now []listedTimer) {
 	}
 	had := map[string]bool{}
 	for _, t := range before {
-		had[t.id] = true
+		had[t.ID] = true
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range now {
-		r.left[t.command] = r.left[t.command] || had[t.id]
+		r.left[t.command()] = r.left[t.command()] || had[t.ID]
 	}
 }
 

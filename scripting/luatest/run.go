@@ -63,8 +63,9 @@ func (f *File) Run(test Test, print func(line string)) error {
 	if err != nil {
 		return err
 	}
-	s.print, w.output = print, print
+	s.print = print
 	if print != nil {
+		w.output = &printer{print, f.OnSuspicion}
 		w.machine.UsePrinter(w.output)
 	}
 	r := &run{suite: s, world: w, commands: w.machine.Commands()}
@@ -95,7 +96,7 @@ func (r *run) finish() error {
 		return err
 	}
 	if r.output != nil { // what follows is not output of the test
-		r.machine.UsePrinter(printer(func(string) {}))
+		r.machine.UsePrinter(&printer{print: func(string) {}})
 	}
 	end := r.now
 	f := r.follower(func(core.Entry, core.Result) error { return r.invariant() })

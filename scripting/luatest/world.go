@@ -31,7 +31,7 @@ const (
 type world struct {
 	file     *File
 	profile  *lua.Profile // may be nil
-	output   printer      // may be nil
+	output   *printer     // may be nil
 	machine  *scripting.Machine
 	index    core.Index
 	now      int64 // milliseconds

@@ -8,7 +8,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
-	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -34,43 +34,28 @@ func (c *candidate) answerRoute(real *script.Script, call *tap.Call) core.Result
 // rematched returns a request as another table, which may be nil, has it: with the parameters of
 // its own pattern, and with those of the logged headers that its route lists.
 func rematched(t *reserved.RouteTable, call *tap.Call) ([]byte, *core.Failure) {
-	_, logged := requestIn(call.Data)
-	headers, _ := logged["headers"].(map[string]any)
-	text := func(fields map[string]any, name string) string {
-		s, _ := fields[name].(string)
-		return s
-	}
+	logged := requestIn(call.Data)
 	var m reserved.RouteMatch
 	ok := t != nil
 	if ok {
-		m, _, ok = t.Match(text(logged, "method"), text(logged, "path"))
+		m, _, ok = t.Match(logged.Method, logged.Path)
 	}
 	if !ok || m.Webhook != call.Route.Webhook {
 		return nil, script.Failed("no_route", fmt.Sprintf("the script has no route %s, or with "+
 			"another webhook", call.Route.Pattern)).Failure
 	}
-	all, request := requestIn(m.Encode(reserved.RouteRequest{
-		Query: text(logged, "query"), Body: []byte(text(logged, "body")), Delivery: call.Route.Delivery,
-		Header: func(name string) string { return text(headers, name) },
-	}))
-	listed, _ := request["headers"].(map[string]any)
-	for name := range listed {
-		listed[name] = headers[name] // it may be a digest already
-	}
-	data, err := value.FromAnyExact(nil, all)
-	if err != nil {
-		return nil, script.Failed(script.BadArguments, err.Error()).Failure
-	}
-	return data, nil
+	return m.Encode(reserved.RouteRequest{
+		Query: logged.Query, Body: []byte(logged.Body), Delivery: call.Route.Delivery,
+		Header: func(name string) string { return logged.Headers[name] }, IsLogged: true,
+	}), nil
 }
 
 // compareHeaders notes how the route of the candidate gets other headers than the real one. The log
 // has only what the real route has got, so the call itself cannot show that.
 func (c *candidate) compareHeaders(real *reserved.RouteTable, call *tap.Call) {
-	_, logged := requestIn(call.Data)
-	sent, _ := logged["headers"].(map[string]any)
+	logged := requestIn(call.Data)
 	was, now := probeHeaders(real, logged), probeHeaders(c.s.Routes.Table, logged)
-	form := func(probed any) string {
+	form := func(probed string) string {
 		if probed == probe {
 			return "as it was sent"
 		}
@@ -78,9 +63,9 @@ func (c *candidate) compareHeaders(real *reserved.RouteTable, call *tap.Call) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(now)) {
 		switch {
-		case was[name] == nil:
+		case was[name] == "":
 			c.newHeaders[name] = true
-		case was[name] != now[name] && sent[name] != nil:
+		case was[name] != now[name] && logged.Headers[name] != "":
 			field := "the header " + name
 			c.otherInput = append(c.otherInput, Difference{field, field, form(was[name]), form(now[name])})
 		}
@@ -91,20 +76,16 @@ func (c *candidate) compareHeaders(real *reserved.RouteTable, call *tap.Call) {
 const probe = "Bearer a=b"
 
 // probeHeaders returns what the route of a request gets if each header has the value probe.
-func probeHeaders(t *reserved.RouteTable, request map[string]any) map[string]any {
+func probeHeaders(t *reserved.RouteTable, r request) map[string]string {
 	if t == nil {
 		return nil
 	}
-	method, _ := request["method"].(string)
-	path, _ := request["path"].(string)
-	m, _, ok := t.Match(method, path)
+	m, _, ok := t.Match(r.Method, r.Path)
 	if !ok {
 		return nil
 	}
 	header := func(string) string { return probe }
-	_, probed := requestIn(m.Encode(reserved.RouteRequest{Header: header}))
-	headers, _ := probed["headers"].(map[string]any)
-	return headers
+	return requestIn(m.Encode(reserved.RouteRequest{Header: header})).Headers
 }
 
 // responseOf returns the result of a route as a table with names.
@@ -121,10 +102,20 @@ func responseOf(result []byte) any {
 	return map[string]any{"status": r.Status, "headers": headers, "body": string(r.Body)}
 }
 
-// requestIn decodes a call of reserved.Route, and returns its last argument too.
-func requestIn(data []byte) (all []any, request map[string]any) {
-	if all, _ = decode(data).([]any); len(all) > 0 {
-		request, _ = all[len(all)-1].(map[string]any)
-	}
-	return all, request
+// request is the argument of a route, without its parameters.
+type request struct {
+	Method  string            `msgpack:"method"`
+	Path    string            `msgpack:"path"`
+	Query   string            `msgpack:"query"`
+	Body    string            `msgpack:"body"`
+	Headers map[string]string `msgpack:"headers"`
+}
+
+// requestIn returns the request in a call that reserved.RouteMatch has encoded.
+func requestIn(data []byte) request {
+	call, _ := govalue.Decode[struct {
+		Name, Pattern, Webhook, Table, Delivery string
+		Request                                 request
+	}](data)
+	return call.Request
 }

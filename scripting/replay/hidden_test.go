@@ -26,6 +26,14 @@ func TestHeaderInAnotherFormDiffers(t *testing.T) {
 		"1 POST /orders/{id}: response.status")
 }
 
+func TestOtherRoutesGetTheLoggedDigestOfAHeader(t *testing.T) {
+	const listed = `headers = { "x-item" },`
+	p := newTape(t, tapeSource(t, deskScript, listed, listed+` digest = { ["x-item"] = true },`),
+		scripting.NewestLanguage)
+	p.post("/orders/a", "")
+	p.differs(p.edited(listed, `headers = { "x-item", "x-new" },`), 1)
+}
+
 func TestTimerThatIsNoLongerHeldDiffers(t *testing.T) {
 	const again = `timer.at(ctx.time() + 9, "close", id) `
 	p := newTape(t, tapeSource(t, deskScript, `orders:set(id, { status = "closed" })`,

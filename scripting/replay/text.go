@@ -143,6 +143,10 @@ func keysOf(tables ...map[any]any) (keys []any) {
 
 // showCall formats a function with its arguments.
 func showCall(function string, arguments []any) string {
+	return function + "(" + strings.Join(showArguments(arguments), ", ") + ")"
+}
+
+func showArguments(arguments []any) []string {
 	texts := make([]string, 0, min(len(arguments), maxArguments+1))
 	for _, v := range arguments[:min(len(arguments), maxArguments)] {
 		texts = append(texts, show(v))
@@ -150,7 +154,7 @@ func showCall(function string, arguments []any) string {
 	if len(arguments) > maxArguments {
 		texts = append(texts, fmt.Sprintf("and %d more", len(arguments)-maxArguments))
 	}
-	return function + "(" + strings.Join(texts, ", ") + ")"
+	return texts
 }
 
 // maxArguments is the number of arguments that showCall prints.
@@ -195,11 +199,7 @@ func showExpiry(ms int64, e *core.Entry) string {
 
 // requestOf returns an outside call without its id and its times, as a table.
 func requestOf(c *script.OutsideCall) map[string]any {
-	fields := map[string]any{"body": c.Body}
-	var body any
-	if d := json.NewDecoder(strings.NewReader(c.Body)); d.Decode(&body) == nil && !d.More() {
-		fields["body"] = body
-	}
+	fields := map[string]any{"body": bodyOf(c)}
 	if !c.Request.IsZero() {
 		fields["request"], fields["headers"] = c.Request.String(), string(c.Request.Headers)
 	}
@@ -212,19 +212,28 @@ func requestOf(c *script.OutsideCall) map[string]any {
 	return fields
 }
 
+// bodyOf returns the body of an outside call, decoded if it is JSON.
+func bodyOf(c *script.OutsideCall) (body any) {
+	if d := json.NewDecoder(strings.NewReader(c.Body)); d.Decode(&body) == nil && !d.More() {
+		return body
+	}
+	return c.Body
+}
+
 func showRequest(c *script.OutsideCall) string {
 	text := c.Service
 	if !c.Request.IsZero() {
 		text += " " + cut(c.Request.String())
 	}
 	if c.Body != "" {
-		text += " " + show(requestOf(c)["body"])
+		text += " " + show(bodyOf(c))
 	}
 	text += " as " + c.ID
 	if c.Command != "" {
 		arguments, _ := decode(c.Arguments).([]any)
-		call := showCall(c.Command, slices.Insert(arguments, 0, any(missing{})))
-		text += ", then " + strings.Replace(call, "(nil", "(answer", 1)
+		shown := showArguments(slices.Insert(arguments, 0, any(missing{})))
+		shown[0] = "answer"
+		text += ", then " + c.Command + "(" + strings.Join(shown, ", ") + ")"
 	}
 	return text
 }

@@ -213,7 +213,7 @@ func TestUndoEndsUnderSteadyWritesAndKeepsTheInvariant(t *testing.T) {
 			err == nil && (p.Left() > 0 || p.Changed > commands+1) {
 			t.Errorf("seed %d: got %+v, %v", seed, p.Counts, err)
 		}
-		if got := r.node.Tap().Invariant(); got != "holds" && (err == nil || seed%4 < 2) {
+		if got := r.node.Tap().Invariant(); got != nil && (err == nil || seed%4 < 2) {
 			t.Errorf("seed %d: the invariant %s", seed, got)
 		}
 	}

@@ -2,8 +2,8 @@ package replay
 
 import (
 	"errors"
-	"strings"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 )
@@ -14,16 +14,18 @@ var ErrInvariant = errors.New("replay: the undo would break the invariant")
 
 // invariant is what an undo knows of the invariant of the script.
 type invariant struct {
-	afterwards string // its outcome in the last trial; empty: the script has none
-	isBroken   bool   // by that trial
-	skipped    uint64 // Undo.sumOfSkipped then
-	isOutdated bool   // rows were written since
+	isTried    bool          // it has run in the last trial
+	afterwards *core.Failure // its failure then
+	isBroken   bool          // by that trial
+	skipped    uint64        // Undo.sumOfSkipped then
+	isOutdated bool          // rows were written since
 
 	// hasHeld: it has held before the first step. Between steps it may fail for the time being.
 	hasHeld, hasBegun bool
 }
 
-func fails(outcome string) bool { return strings.HasPrefix(outcome, "fails") }
+// fails reports whether a run of the invariant has found it broken. One that meets a limit has not.
+func fails(f *core.Failure) bool { return f != nil && f.Code != script.Limit }
 
 // keepsInvariant reports whether the undo may write only what a trial has checked.
 func (u *Undo) keepsInvariant() bool { return !u.selection.Force && u.script.Has(script.Invariant) }
@@ -38,15 +40,15 @@ func (u *Undo) checkBeforeFirstStep() {
 
 // checkAfterwards runs the invariant within a trial that has written all rows that are left.
 func (u *Undo) checkAfterwards() {
-	u.invariant.afterwards, u.invariant.isOutdated = "", false
-	if u.script.Has(script.Invariant) {
+	u.invariant.afterwards, u.invariant.isOutdated = nil, false
+	if u.invariant.isTried = u.script.Has(script.Invariant); u.invariant.isTried {
 		u.invariant.afterwards, u.invariant.skipped = u.machine.Invariant(), u.sumOfSkipped()
 	}
 }
 
 // breaksInvariant judges the last trial, after its end.
 func (u *Undo) breaksInvariant() bool {
-	if u.invariant.afterwards == "" || u.invariant.afterwards == "holds" {
+	if u.invariant.afterwards == nil {
 		return false
 	}
 	return u.invariant.hasHeld && u.Progress().Restored > 0 || !fails(u.machine.Invariant())
@@ -59,7 +61,7 @@ func (u *Undo) recheckInvariant(isStrict bool) error {
 	if !u.keepsInvariant() {
 		return nil
 	}
-	if v.afterwards == "" || isStrict && v.isOutdated || v.skipped != u.sumOfSkipped() {
+	if !v.isTried || isStrict && v.isOutdated || v.skipped != u.sumOfSkipped() {
 		rows, err := u.writable(u.ordered)
 		if err != nil {
 			return err

@@ -71,12 +71,12 @@ func (u *Undo) piece() []*target {
 
 // standsAlone reports whether some rows can be written, and do not break the invariant.
 func (u *Undo) standsAlone(rows []*target) bool {
-	outcome := "" // if a row fails
+	isWritten, holds := false, false
 	u.inTrial(func(x side) {
 		for range undo.Write(x.s, u.rowsOf(rows)) {
 			return
 		}
-		outcome = u.machine.Invariant()
+		isWritten, holds = true, u.machine.Invariant() == nil
 	})
-	return outcome == "holds" || outcome != "" && fails(u.machine.Invariant())
+	return holds || isWritten && fails(u.machine.Invariant())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 )
 
@@ -159,7 +160,10 @@ func (u *Undo) Progress() Plan {
 			p.Omitted = omit(p.Omitted, Omission{t.Collection, 0, reason, t.before})
 		}
 	}
-	p.Stranded, p.Partial, p.Invariant = u.countStranded(), u.countPartial(), u.invariant.afterwards
+	p.Stranded, p.Partial = u.countStranded(), u.countPartial()
+	if u.invariant.isTried {
+		p.Invariant = takeover.OutcomeOf(u.invariant.afterwards)
+	}
 	if p.Resumed <= p.First || p.Restored == 0 {
 		p.Resumed = 0
 	}

@@ -139,8 +139,8 @@ func newWarned(t *testing.T, language uint32, text string) *warned {
 func (w *warned) Accepts(bool) bool { return true }
 
 func (w *warned) Print(o Output) {
-	if name := bundle.NameOf(o.Text); name != "" {
-		w.lines = append(w.lines, o.Place+" "+name)
+	if o.Warning != "" {
+		w.lines = append(w.lines, o.Place+" "+o.Warning)
 	}
 }
 

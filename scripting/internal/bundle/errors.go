@@ -12,6 +12,8 @@ type ScriptError struct {
 	File    string
 	Line    int // zero: the whole script
 	Message string
+
+	name string // of a warning; see Warn
 }
 
 // Error reads file:line: message.

@@ -104,7 +104,7 @@ func Explain(file string, text []byte, err error) error {
 				continue
 			}
 			if line, what := stranger(f.Text); what != "" {
-				problems[i] = &ScriptError{p.File, line, "Lua does not know " + what}
+				problems[i] = &ScriptError{File: p.File, Line: line, Message: "Lua does not know " + what}
 			}
 		}
 	}

@@ -23,31 +23,22 @@ var WarningNames = []string{
 	"unused-nulls", "unwritten-field", "wait-returns", "zone-at-load",
 }
 
-var (
-	named  = quote.Pattern(` \[([a-z0-9-]+)\]$`)
-	ignore = quote.Pattern(`--+ *tidelock: *ignore +([a-z0-9-]+(?: *, *[a-z0-9-]+)*)`)
-)
+var ignore = quote.Pattern(`--+ *tidelock: *ignore +([a-z0-9-]+(?: *, *[a-z0-9-]+)*)`)
 
 // Warn returns a warning. Its message ends with its name in brackets.
 func Warn(name, file string, line int, message string) *ScriptError {
-	return &ScriptError{file, line, message + " [" + name + "]"}
+	return &ScriptError{file, line, message + " [" + name + "]", name}
 }
 
-// NameOf returns the name of a warning with a message, or an empty string if it is none.
-func NameOf(message string) string {
-	if found := named().FindStringSubmatch(message); found != nil &&
-		slices.Contains(WarningNames, found[1]) {
-		return found[1]
-	}
-	return ""
-}
+// NameOf returns the name of a warning, or an empty string for an error.
+func NameOf(e *ScriptError) string { return e.name }
 
 // Ignores has the comments "-- tidelock: ignore NAME" of a script. One silences the warning in its
 // line or, if it is in a line of comments, in the next line of code.
 type Ignores struct {
 	main    string
 	modules map[string]bool
-	set     map[ScriptError]bool // Message is the name; File is empty for the main file
+	set     map[ScriptError]bool // without Message; File is empty for the main file
 }
 
 // IgnoresOf reads the comments of a script whose main file has a name.
@@ -69,7 +60,7 @@ func IgnoresOf(file string, text []byte) Ignores {
 				continue
 			}
 			for _, warning := range open {
-				g.set[ScriptError{name, n + 1, warning}] = true
+				g.set[ScriptError{File: name, Line: n + 1, name: warning}] = true
 			}
 			open = nil
 		}
@@ -79,7 +70,7 @@ func IgnoresOf(file string, text []byte) Ignores {
 
 // Silences reports whether a comment silences a warning.
 func (g Ignores) Silences(w *ScriptError) bool {
-	key := ScriptError{Line: w.Line, Message: NameOf(w.Message)}
+	key := ScriptError{Line: w.Line, name: w.name}
 	if g.modules[w.File] {
 		key.File = w.File
 	}
@@ -92,9 +83,9 @@ func (g Ignores) Unknown() (warnings []*ScriptError) {
 		if key.File == "" {
 			key.File = g.main
 		}
-		if !slices.Contains(WarningNames, key.Message) {
+		if !slices.Contains(WarningNames, key.name) {
 			warnings = append(warnings, Warn("unknown-ignore", key.File, key.Line, "no warning is named "+
-				key.Message+", so the comment silences nothing; use the name in brackets"))
+				key.name+", so the comment silences nothing; use the name in brackets"))
 		}
 	}
 	return warnings

@@ -35,14 +35,14 @@ func (s *interpreter) Warnings() (all []*bundle.ScriptError) {
 				"own")
 		}
 		for _, use := range lua.Uses(f) {
-			if problem := notInQuery(use); problem != "" {
-				warn("not-in-query", use.File, use.Line, "the query "+name+" "+problem)
+			if problem, advice := notInQuery(use); problem != "" {
+				warn("not-in-query", use.File, use.Line, "the query "+name+" "+problem+"; "+advice)
 			}
 		}
 	}
 	for pattern, f := range s.routes {
 		for _, use := range lua.Uses(f) {
-			problem, _, _ := strings.Cut(notInQuery(use), ";")
+			problem, _ := notInQuery(use)
 			if problem != "" && s.Routes.ByPattern[pattern].IsQuery() {
 				warn("not-in-query", use.File, use.Line, "the route "+pattern+" is a query, and "+problem+
 					"; use POST")
@@ -58,27 +58,27 @@ var writing = []string{"set", "set_all", "delete", "remove", "add", "expire", "r
 // forQueries has the functions of ctx that queries may use. The empty one is ctx itself.
 var forQueries = []string{"", "user", "claims", "now", "random"}
 
-// notInQuery returns why a query that does this always fails, or an empty string.
-func notInQuery(use lua.Use) string {
+// notInQuery returns why a query that does this always fails, and advice; or empty strings.
+func notInQuery(use lua.Use) (problem, advice string) {
 	if o := use.Object.Object(); o != nil {
 		if _, ok := o.Value.(serviceName); ok {
-			return "must not call a service; make it a command"
+			return "must not call a service", "make it a command"
 		}
 		if o.Value == (secretSource{}) {
-			return "must not draw from state.random; make it a command"
+			return "must not draw from state.random", "make it a command"
 		}
 		_, ok := o.Value.(handle)
 		if ok && slices.Contains(writing, use.Field) {
-			return "must not write; make it a command"
+			return "must not write", "make it a command"
 		}
 	}
 	switch {
 	case use.Global == "ctx" && !slices.Contains(forQueries, use.Field) || use.Global == "timer":
-		return "must not use " + use.Global + "; only a command has an entry of the log"
+		return "must not use " + use.Global, "only a command has an entry of the log"
 	case use.Global == "emit" || use.Global == "wait":
-		return "must not " + use.Global + "; make it a command"
+		return "must not " + use.Global, "make it a command"
 	case use.Global == "math" && use.Field == "random":
-		return "must not use math.random; only a command has an entry of the log to seed it"
+		return "must not use math.random", "only a command has an entry of the log to seed it"
 	}
-	return ""
+	return "", ""
 }

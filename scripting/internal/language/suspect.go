@@ -50,7 +50,7 @@ func (u *suspicions) warn(s *interpreter, name, place string, message func() str
 	line, _ := strconv.Atoi(number)
 	w := bundle.Warn(name, file, line, script.WarningPrefix+message())
 	if !u.ignores.Silences(w) && s.isHeard() {
-		s.output(script.Output{Place: place, Text: w.Message})
+		s.output(script.Output{Place: place, Text: w.Message, Warning: name})
 	}
 }
 

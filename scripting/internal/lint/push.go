@@ -51,7 +51,7 @@ func OfRollback(rows Rows, running, next Subject) (warnings []string) {
 		warnings = append(warnings, w.Error())
 	}
 	for _, w := range repeatedWork(next, running, c.file) {
-		isOfRollback := bundle.NameOf(w.Message) == repeatedRollback
+		isOfRollback := bundle.NameOf(w) == repeatedRollback
 		if isOfRollback && !bundle.IgnoresOf(c.file, running.Text).Silences(w) {
 			warnings = append(warnings, w.Error())
 		}

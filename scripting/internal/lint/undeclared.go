@@ -76,7 +76,7 @@ func (w *flow) checkDeclared() {
 	c.checkNulls()
 	for claim, warning := range c.verdicts {
 		old := w.verdicts[claim]
-		isUnwritten := old != nil && bundle.NameOf(old.Message) == unwrittenField
+		isUnwritten := old != nil && bundle.NameOf(old) == unwrittenField
 		if c.types.work <= maxWork && (warning != nil || isUnwritten && c.isDeclared[claim]) {
 			w.verdicts[claim] = warning
 		}

@@ -8,6 +8,7 @@ type Output struct {
 	Function string        // the command or query, or migrate, rollback or invariant
 	Place    string        // "file:line" of the call of print; empty for a traceback
 	Text     string        // at most 1 KiB. For a traceback, the message of the error
+	Warning  string        // the name of a warning about the script; empty for other output
 
 	Traceback []string // the calls that were running, the innermost first
 }

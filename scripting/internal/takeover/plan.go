@@ -186,6 +186,7 @@ func (t *Trial) checkRows(v *state.View) *core.Failure {
 // empty. A route whose webhook changes is in both.
 func addRouteChanges(report map[string]any, old, next *script.Script) {
 	add := func(field string, in, notIn script.Routes) {
+		var list []any
 		for _, pattern := range slices.Sorted(maps.Keys(in.ByPattern)) {
 			webhook := in.ByPattern[pattern].Webhook
 			if other := notIn.ByPattern[pattern]; other != nil && other.Webhook == webhook {
@@ -194,8 +195,8 @@ func addRouteChanges(report map[string]any, old, next *script.Script) {
 			if webhook != "" {
 				pattern += " (webhook " + webhook + ")"
 			}
-			list, _ := report[field].([]any)
-			report[field] = append(list, pattern)
+			list = append(list, pattern)
+			report[field] = list
 		}
 	}
 	add("routes_added", next.Routes, old.Routes)

@@ -18,18 +18,19 @@ func ProgressOf(v *state.View, failure func(script.Conversion) string) map[strin
 // AddProgress is ProgressOf for an answer that has other fields. It adds no empty lists.
 func AddProgress(answer map[string]any, v *state.View, failure func(script.Conversion) string) {
 	names := v.Names()
-	add := func(kind, collection, next string, about map[string]any) {
+	placed := func(collection, next string, about map[string]any) any {
 		number := slices.Index(names, collection)
 		about["collection"], about["rows"] = collection, v.Len(number)
 		about["done"], _ = v.Place(state.Order{Number: number}, next)
-		list, _ := answer[kind].([]any)
-		answer[kind] = append(list, about)
+		return about
 	}
+	var building, converting []any
 	builds, _ := BuildsIn(v) // Restore has checked them
 	for _, b := range builds {
-		add("builds", b.collection, b.next, map[string]any{
+		building = append(building, placed(b.collection, b.next, map[string]any{
 			"order": b.name, "target": b.target, "complete": b.IsComplete(),
-		})
+		}))
+		answer["builds"] = building
 	}
 	for at, name := range names {
 		name, ok := strings.CutSuffix(name, script.Converting)
@@ -41,7 +42,8 @@ func AddProgress(answer map[string]any, v *state.View, failure func(script.Conve
 			if IsStopped(v, slices.Index(names, name), c) {
 				about["key"], about["failure"] = script.ShownKey(c.Next), failure(c)
 			}
-			add("conversions", name, c.Next, about)
+			converting = append(converting, placed(name, c.Next, about))
+			answer["conversions"] = converting
 		}
 	}
 }

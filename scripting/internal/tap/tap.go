@@ -65,9 +65,9 @@ type Machine interface {
 	// Preview returns what a push of the script s in an entry would write, and why it would be
 	// refused, if so. s is of no use afterwards.
 	Preview(s *script.Script, e *core.Entry) (reserved.Writes, *core.Failure)
-	// Invariant runs the invariant on the rows as they are, and words its outcome as a push does. It
-	// may take the steps of a call for each row, and any memory. It may be called in BeginCall.
-	Invariant() string
+	// Invariant runs the invariant on the rows as they are, and returns its failure or nil. It may
+	// take the steps of a call for each row, and any memory. It may be called in BeginCall.
+	Invariant() *core.Failure
 	// SizeCheck returns a function that reports whether the writes since exceed the size limit.
 	SizeCheck() func() *core.Failure
 }

@@ -47,6 +47,8 @@ type RouteRequest struct {
 	Body     []byte
 	Header   func(name string) string // returns "" for a header that is absent; nil: all are
 	Delivery string                   // the id, if the route has a webhook
+
+	IsLogged bool // Header returns what a route has got before, so Encode makes no digests
 }
 
 // Encode makes the call Route.
@@ -58,21 +60,21 @@ func (m *RouteMatch) Encode(r RouteRequest) []byte {
 		b = value.AppendString(b, s)
 	}
 	b = value.AppendString(value.AppendString(value.AppendMap(b, 6), "body"), r.Body)
-	b = m.appendHeaders(value.AppendString(b, "headers"), r.Header)
+	b = m.appendHeaders(value.AppendString(b, "headers"), &r)
 	b = appendPair(b, "method", m.method)
 	b = m.appendParams(value.AppendString(b, "params"))
 	return appendPair(appendPair(b, "path", m.path), "query", r.Query)
 }
 
-func (m *RouteMatch) appendHeaders(dst []byte, header func(string) string) []byte {
+func (m *RouteMatch) appendHeaders(dst []byte, r *RouteRequest) []byte {
 	found := make([][2]string, 0, maxRouteHeaders+1)
-	for i := 0; header != nil && i <= len(m.Headers); i++ {
+	for i := 0; r.Header != nil && i <= len(m.Headers); i++ {
 		name := contentType
 		if i > 0 {
 			name = m.Headers[i-1]
 		}
-		if text := header(name); text != "" {
-			if slices.Contains(m.digested, name) {
+		if text := r.Header(name); text != "" {
+			if !r.IsLogged && slices.Contains(m.digested, name) {
 				text = digestHeader(name, text)
 			}
 			found = append(found, [2]string{name, text})

@@ -285,11 +285,8 @@ func (r *reporter) tests(ctx context.Context, o Options, f *luatest.File) error 
 		x := row{File: f.Path, Test: t.Name, Line: t.Line}
 		noteTimers(f, &x)
 		noteWarnings(f, &x)
-		err := f.Run(t, func(line string) {
-			if !r.warn(o.Err, line) {
-				x.Printed = append(x.Printed, line)
-			}
-		})
+		f.OnSuspicion = func(place, text string) { r.warn(o.Err, place+": "+text) }
+		err := f.Run(t, func(line string) { x.Printed = append(x.Printed, line) })
 		if err := r.add(x.withResult(err)); err != nil {
 			return err
 		}
@@ -317,18 +314,12 @@ func (r *reporter) tests(ctx context.Context, o Options, f *luatest.File) error 
 	return r.upgrade(o, f)
 }
 
-// warn prints a line of output once if it is a warning about the running script, and reports
-// whether it is one.
-func (r *reporter) warn(w io.Writer, line string) bool {
-	place, text, _ := strings.Cut(line, ": warning: ")
-	if (scripting.Finding{ScriptError: &scripting.ScriptError{Message: text}}).Name() == "" {
-		return false
+// warn prints a warning about the running script, once.
+func (r *reporter) warn(w io.Writer, warning string) {
+	if !slices.Contains(r.warned, warning) {
+		r.warned = append(r.warned, warning)
+		quote.Fprintf(w, "warning: %s\n", warning)
 	}
-	if !slices.Contains(r.warned, line) {
-		r.warned = append(r.warned, line)
-		quote.Fprintf(w, "warning: %s: %s\n", place, text)
-	}
-	return true
 }
 
 // skip prints what has not run in a file.
