@@ -1,5 +1,5 @@
 // Package grpc (not meant for users) carries messages between nodes over gRPC: one connection and
-// one stream per direction and pair of nodes, shared by all groups. peerpb/peer.proto is the
+// one stream per direction and pair of nodes, shared by all groups. internal/peerpb has the
 // protocol, with a field for each field of core.Message, so that any gRPC tool can decode it. An
 // address is host:port. Package link implements the connections, their limits and the checks; this
 // package the encoding.
