@@ -15,7 +15,7 @@ import (
 // Submit carries out a request with the options and the limits of an API.
 type Submit func(kind core.RequestKind, data []byte) (core.Reply, error)
 
-// memberList is what raft-client cluster members prints.
+// memberList is what tidelock cluster members prints.
 type memberList struct {
 	Node    core.NodeID         `json:"node"` // the node that answered
 	Leader  core.NodeID         `json:"leader"`

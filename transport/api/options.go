@@ -13,7 +13,7 @@ import (
 )
 
 // Options are what a client says about a request beside its arguments. They have the names of the
-// flags of raft-client: a header Raft-Read, metadata raft-read, a parameter @read of a URL.
+// flags of tidelock: a header Raft-Read, metadata raft-read, a parameter @read of a URL.
 type Options struct {
 	Level    core.ReadLevel // for queries; zero: linearizable
 	MaxStale time.Duration  // for bounded queries; zero: 1 s

@@ -86,7 +86,7 @@ func (c remoteClient) Remotes() int { return int(c.remotes.Load()) }
 func Dial(ctx context.Context, endpoints string) (*Client, error) {
 	var c Config
 	for address := range strings.SplitSeq(endpoints, ",") {
-		if _, rest, hasID := strings.Cut(address, "="); hasID { // as in --endpoints of raft-client
+		if _, rest, hasID := strings.Cut(address, "="); hasID { // as in --endpoints of tidelock
 			address = rest
 		}
 		address = strings.TrimSpace(address)

@@ -11,8 +11,8 @@ import (
 
 // This file has the steps that several rules advise.
 
-// start returns the act of starting nodes on their data. It is no command, because raft-node --id N
-// without the other flags would begin a cluster of its own.
+// start returns the act of starting nodes on their data. It is no command, because without its
+// other flags, tidelock node --id N would begin a cluster of its own.
 func start(nodes ...core.NodeID) Step {
 	return do(actStart, "start %s as before, on the same data directory",
 		nodeNames(nodes)).at(nodes...)
@@ -101,7 +101,7 @@ func trust(id core.NodeID, file string) Step {
 // resync returns the command that replaces the state of a replica. It names the endpoints, because
 // a client before 0.8 needs that of the node. With discovery, the reader has a name for all.
 func (v *View) resync(id core.NodeID, flags ...string) Step {
-	s, cluster := run("raft-client cluster resync %d", id), cmp.Or(v.cluster, v)
+	s, cluster := run("tidelock cluster resync %d", id), cmp.Or(v.cluster, v)
 	s.Command = append(s.Command, flags...)
 	if members := cluster.answeringMembers(); cluster.gateway() == nil && !cluster.discovers(id) &&
 		slices.Contains(ids(members), id) {
@@ -112,19 +112,19 @@ func (v *View) resync(id core.NodeID, flags ...string) Step {
 
 // askAtAll returns the act of asking all nodes.
 func askAtAll() Step {
-	return run("raft-client cluster why --endpoints LIST").as(actAskThere).
+	return run("tidelock cluster why --endpoints LIST").as(actAskThere).
 		saying("with the --api-listen addresses of all nodes")
 }
 
 // addNode returns the command that adds a node.
 func addNode() Step {
-	return run("raft-client cluster add ID HOST:PORT").
+	return run("tidelock cluster add ID HOST:PORT").
 		saying("add a node with an id that was never used, and start it as this prints")
 }
 
 // dropMachine returns the step that deletes a machine.
 func dropMachine(name string) Step {
-	return run("raft-client machine drop %s --confirm %s", name, name)
+	return run("tidelock machine drop %s --confirm %s", name, name)
 }
 
 // emptyNodes prepares stopped nodes for a restore. With discovery, that needs nodes that wait.
@@ -139,9 +139,9 @@ func restoreCluster() Step {
 }
 
 // describe returns the command that shows the replicas of a machine.
-func describe(name string) Step { return look("raft-client machine describe %s", name) }
+func describe(name string) Step { return look("tidelock machine describe %s", name) }
 
 // rebalance returns the steps that spread the replicas.
 func rebalance() []Step {
-	return []Step{look("raft-client cluster rebalance --plan"), run("raft-client cluster rebalance")}
+	return []Step{look("tidelock cluster rebalance --plan"), run("tidelock cluster rebalance")}
 }

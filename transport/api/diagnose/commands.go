@@ -84,7 +84,7 @@ func (o *culprit) finding(v *View) Finding {
 		f.advise(do(actFollowError, "change the machine in Go, and restart the nodes with it: its "+
 			"functions must be short, and one that calls its own node never ends"))
 	case language < pricedLanguage:
-		f.advise(run("raft-client script upgrade").saying("in version %d of the language, steps do not "+
+		f.advise(run("tidelock script upgrade").saying("in version %d of the language, steps do not "+
 			"bound time", language))
 		fallthrough
 	default:
@@ -100,7 +100,7 @@ func (v *View) adviseToLeaveQuery(f *Finding, blocked []*Replica) {
 		return r.isVoter() && !slices.Contains(blocked, r)
 	})
 	if at >= 0 && slices.Contains(blocked, v.Leader) {
-		f.advise(run("raft-client cluster transfer %d", v.answeringMembers()[at].ID).
+		f.advise(run("tidelock cluster transfer %d", v.answeringMembers()[at].ID).
 			saying("let a node lead that the query does not block"))
 	}
 }

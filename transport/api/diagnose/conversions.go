@@ -20,7 +20,7 @@ func stoppedConversions(v *View) (list []Finding) {
 	for _, name := range s.WaitingConversions {
 		f := finding(Warning, causeConversionStopped, v.answered(),
 			"the conversion of %s waits for free capacity, and then continues by itself", name)
-		f.advise(look("raft-client script show").saying("print the progress"),
+		f.advise(look("tidelock script show").saying("print the progress"),
 			do(actFixHost, "delete rows, or give the nodes more memory or disk space").at(f.Nodes...))
 		list = append(list, f)
 	}
@@ -30,7 +30,7 @@ func stoppedConversions(v *View) (list []Finding) {
 		}
 		f := finding(Warning, causeConversionStopped, v.answered(),
 			"the conversion of %s has stopped at a row that fails or does not fit", name)
-		f.advise(look("raft-client script show").saying("print the row and the error"),
+		f.advise(look("tidelock script show").saying("print the row and the error"),
 			do(actFixScript, "set or delete the row by a command, or push a version whose convert.%s "+
 				"accepts it; if the error is machine-full, raise the size limit instead; if it is "+
 				"memory-full, do as it says", name))

@@ -85,7 +85,7 @@ func goneLearners(v *View) []Finding {
 		"upgrade and log purge", count(len(v.gone), "silent learner"), namesOfFirst(v.gone))
 	f.saw("a learner that returns is a spare again; a leader that has not heard one for 24 hours " +
 		"removes it, unless it is drained, or ran with --learner or --id")
-	remove := run("raft-client cluster remove")
+	remove := run("tidelock cluster remove")
 	for _, id := range f.Nodes {
 		remove.Command = append(remove.Command, fmt.Sprint(id))
 	}

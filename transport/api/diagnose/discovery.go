@@ -174,7 +174,7 @@ func (v *View) FitToDiscovery(f *Finding) {
 func (v *View) fitStep(s Step) Step {
 	id := cmp.Or(s.Nodes...)
 	switch {
-	case strings.HasPrefix(strings.Join(s.Command, " "), "raft-client cluster add "):
+	case begins(asTyped(s.Command), "tidelock", "cluster", "add"):
 		return startNew()
 	case s.Act == actStartEmpty:
 		return v.startEmptyAsUsual(s)
@@ -290,7 +290,7 @@ func moved(v *View) (list []Finding) {
 			r.Member.Addr, to[r.ID])
 		f.advise(askAgain("in a few seconds"))
 		if v.isLed() {
-			f.adviseIf(persists(), run("raft-client cluster address %d %s", r.ID, to[r.ID]))
+			f.adviseIf(persists(), run("tidelock cluster address %d %s", r.ID, to[r.ID]))
 		} else {
 			f.adviseIf(persists(), seeOthers()) // only a leader records it
 		}

@@ -35,7 +35,7 @@ func waitingAt(host int, cause string, seen ...core.DiscoveredNode) Node {
 		Discovery: d}}
 }
 
-var noFlags = []string{"--id", "--peers", "--join", "cluster add", "raft-node init", "gateway"}
+var noFlags = []string{"--id", "--peers", "--join", "cluster add", "tidelock node init", "gateway"}
 
 func TestWaitingNodes(t *testing.T) {
 	const none, member = core.WaitsForCluster, core.DiscoveryMember
@@ -47,12 +47,13 @@ func TestWaitingNodes(t *testing.T) {
 				again.Endpoint = "alias:1"
 				return []Node{waitingAt(1, none), waitingAt(2, none), waitingAt(3, none), again}
 			}, "error waiting",
-			[]string{"3 nodes wait", "mount", "raft-node init", "row 0 waiting [waiting]", "row 0", "row 0"},
+			[]string{"3 nodes wait", "mount", "tidelock node init", "row 0 waiting [waiting]", "row 0",
+				"row 0"},
 			[]string{"more host", "gateway"},
 		},
 		"too few, and an address fails": {
 			func([]Node) []Node { return []Node{waitingAt(1, none, stale)} }, "error waiting",
-			[]string{"d:9: no route", "mount", "2 more hosts", "raft-node init"}, nil,
+			[]string{"d:9: no route", "mount", "2 more hosts", "tidelock node init"}, nil,
 		},
 		"another sees data": {
 			func([]Node) []Node {

@@ -41,7 +41,7 @@ func badDisks(v *View, r *Replica) *Finding {
 	case d.MeanMS >= slowWrite && !hasOnlyFirstWrites(r.Node.Status):
 		f = r.finding(Error, causeDiskSlow, "the disk of node %d is slow", r.ID)
 		if r == v.Leader {
-			f.advise(look("raft-client cluster transfer --plan"), run("raft-client cluster transfer"))
+			f.advise(look("tidelock cluster transfer --plan"), run("tidelock cluster transfer"))
 		}
 		f.advise(look("iostat -x 1 5").at(r.ID), repairDisk(r.ID))
 	default:

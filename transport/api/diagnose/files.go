@@ -82,7 +82,7 @@ func (a adviser) adviseNewFiles(id core.NodeID, c *Condition, first []Step) {
 		}
 	}
 	saveOwn := a.save(id, core.DefaultMachine)
-	saveAll := run("raft-client cluster snapshot save FILE --all")
+	saveAll := run("tidelock cluster snapshot save FILE --all")
 	switch {
 	case len(v.Voters) < safeReplicas:
 		saveAll = saveAll.saying("node %d may exit at this, and the files above are then the backup", id)

@@ -241,7 +241,7 @@ func (a adviser) adviseToResync(c *Condition, r *Replica) {
 		return o != r && o.Group != nil && v.Answers(o) && o.mayLead()
 	})
 	if r == v.Leader && next >= 0 { // a leader has no node to fetch from
-		steps = append(steps, run("raft-client cluster transfer %d", v.Voters[next].ID))
+		steps = append(steps, run("tidelock cluster transfer %d", v.Voters[next].ID))
 	}
 	a.finding.adviseLoss(c, Loss{[]string{core.DefaultMachine}, []core.NodeID{r.ID}},
 		append(steps, v.resync(r.ID, "--timeout", "1m"))...)

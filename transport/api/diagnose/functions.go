@@ -36,10 +36,10 @@ func crashingFunctions(v *View) (list []Finding) {
 			"errors",
 			name)
 		f.saw("%d of its last %d calls have ended in an error or at a limit", c.Crashes, c.Calls)
-		f.advise(look("raft-client script logs %s --errors", c.Name).saying("see the errors"),
+		f.advise(look("tidelock script logs %s --errors", c.Name).saying("see the errors"),
 			do(actFixScript, "push a version that corrects them, or refuses such calls with fail"))
 		f.adviseIf(when(ifChosen, nil, "the last push or upgrade of the script has caused this"),
-			run("raft-client script rollback"))
+			run("tidelock script rollback"))
 		list = append(list, f)
 	}
 	return list
@@ -81,7 +81,7 @@ func failingCalls(v *View) (list []Finding) {
 		if s.Failing > 1 {
 			f.saw("%d of %s have failed", s.Failing, count(s.Pending, "pending request"))
 		}
-		f.advise(look("raft-client calls list %s", s.Name).saying("see the request"),
+		f.advise(look("tidelock calls list %s", s.Name).saying("see the request"),
 			do(actFixService, "have the service give it a final answer; it is held when its idempotency "+
 				"key gets old"))
 		f.adviseIf(when(ifChosen, nil, "the script can do without its answer"),

@@ -13,9 +13,9 @@ import (
 const (
 	bySafez = "before each stop of a node, wait until this exits with 0, on a node's host and with " +
 		"its flags: tidelock ready --safe FLAGS"
-	byStatus   = "before each stop of a node, wait until this exits with 0: raft-client cluster status"
+	byStatus   = "before each stop of a node, wait until this exits with 0: tidelock cluster status"
 	byLastLine = `before each stop of a node, wait until this does not say "do not stop a voter": ` +
-		"raft-client cluster status"
+		"tidelock cluster status"
 )
 
 // upgrading returns a cluster with the machines m0 and m1, in which node 1 has a newer version.

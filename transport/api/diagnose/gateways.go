@@ -59,7 +59,7 @@ func onlyGateway(v *View) []Finding {
 	}
 	f.advise(v.curl(n.Endpoint, "/v1/cluster/why").as(actAskThere).saying("check all nodes " +
 		"through the gateway"))
-	f.advise(run("raft-client cluster why --endpoints LIST").as(actAskThere).saying("on a host that " +
+	f.advise(run("tidelock cluster why --endpoints LIST").as(actAskThere).saying("on a host that " +
 		"can reach the nodes"))
 	return []Finding{f}
 }

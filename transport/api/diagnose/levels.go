@@ -38,7 +38,7 @@ func notUpgraded(v *View) []Finding {
 		"members support level %d", g.FeatureLevel, supported)
 	f.saw("the features of the higher level are off")
 	f.adviseIf(when(ifChosen, nil, "no node needs to return to an earlier version"),
-		run("raft-client cluster upgrade"))
+		run("tidelock cluster upgrade"))
 	return []Finding{f}
 }
 
@@ -61,7 +61,7 @@ func refusedRaise(v *View) []Finding {
 	f.saw("the leader, node %d, runs the previous release, which raises no level while node %d is "+
 		"silent", v.Leader.ID, members[at].ID)
 	if voter := slices.IndexFunc(waiting, (*Replica).isVoter); voter >= 0 {
-		f.advise(run("raft-client cluster transfer %d", waiting[voter].ID).
+		f.advise(run("tidelock cluster transfer %d", waiting[voter].ID).
 			saying("that node raises the level"))
 	} else {
 		f.advise(update(v.Leader.ID))

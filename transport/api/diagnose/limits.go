@@ -35,7 +35,7 @@ func fullMachines(v *View) []Finding {
 		check(m.group.Name, m.furthest())
 	}
 	return f.end("little or no capacity is left under the size limit of %s", func(name string) {
-		f.advise(run("raft-client machine set %s --max-size SIZE", name).saying("raise the limit"))
+		f.advise(run("tidelock machine set %s --max-size SIZE", name).saying("raise the limit"))
 		f.adviseIf(when(ifChosen, nil, "you keep the limit"), do(actFixScript, "delete data"))
 	})
 }
@@ -62,6 +62,6 @@ func machinesNotUpgraded(v *View) []Finding {
 	}
 	return f.end("the upgrade has yet to reach %s", func(string) {
 		f.advise(do(actSeeOthers, "a machine follows as soon as it has a leader: see the other findings"),
-			run("raft-client cluster upgrade"))
+			run("tidelock cluster upgrade"))
 	})
 }

@@ -275,10 +275,10 @@ func readdress(r *Replica) Step {
 		host, _, _ := splitAddress(string(own))
 		if ip := net.ParseIP(host); ip != nil && !ip.IsUnspecified() && (r.Member == nil ||
 			own != r.Member.Addr) {
-			return run("raft-client cluster address %d %s", r.ID, own)
+			return run("tidelock cluster address %d %s", r.ID, own)
 		}
 	}
-	return run("raft-client cluster address %d HOST:PORT", r.ID)
+	return run("tidelock cluster address %d HOST:PORT", r.ID)
 }
 
 // explained reports whether another finding explains the broken links to a, or, if b is not nil,
@@ -450,7 +450,7 @@ func (v *View) nameFinding(o brokenLink) Finding {
 	f.advise(look("getent hosts "+operand(name), name).at(o.from.ID),
 		do(actFixNetwork, "make the name resolve there").at(o.from.ID, to.ID))
 	if v.Leader != nil {
-		f.advise(run("raft-client cluster address %d HOST:PORT", to.ID).saying("or set its address"))
+		f.advise(run("tidelock cluster address %d HOST:PORT", to.ID).saying("or set its address"))
 	}
 	return f
 }

@@ -156,14 +156,14 @@ func (a adviser) adviseToRemove(id core.NodeID) {
 	}
 	_, dependent := v.placedOn(id)
 	if dependent == nil {
-		a.finding.adviseIf(hostsGone(id), run("raft-client cluster remove %d", id))
+		a.finding.adviseIf(hostsGone(id), run("tidelock cluster remove %d", id))
 		return
 	}
 	r := Remedy{If: hostsGone(id), Loses: &Loss{dependent, []core.NodeID{id}}}
 	gone := slices.DeleteFunc(v.onlyOn(union(ids(v.silent()), id)), func(name string) bool {
 		return !slices.Contains(dependent, name)
 	})
-	remove := run("raft-client cluster remove %d --force", id) // released programs expect one step
+	remove := run("tidelock cluster remove %d --force", id) // released programs expect one step
 	if len(gone) > 0 {
 		r.LosesAll, remove = gone, remove.saying("%s; then run", v.checkBackup().line(nil))
 	}
@@ -215,7 +215,7 @@ func (a adviser) adviseOnRemoved(r *Replica) {
 // save returns the command that saves the replica of a machine on a node that answers. It names the
 // node's endpoint, which the reader may not have.
 func (a adviser) save(id core.NodeID, name string) Step {
-	return run("raft-client cluster snapshot save %s --on-machine %s --from %d --endpoints %s",
+	return run("tidelock cluster snapshot save %s --on-machine %s --from %d --endpoints %s",
 		savedAs(name, id), name, id, endpoints([]*Replica{a.view.find(id)}))
 }
 

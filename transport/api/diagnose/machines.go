@@ -317,7 +317,7 @@ func (v *View) adviseOnAbsence(f *Finding, m *machine, id core.NodeID) {
 	case isVacant:
 		f.adviseIf(persists(), addNode())
 	case canDrain && v.forkedOn(id) == nil: // a drain would delete the writes of a fork
-		f.adviseIf(persists(), run("raft-client cluster drain %d", id).saying("move its replicas away"))
+		f.adviseIf(persists(), run("tidelock cluster drain %d", id).saying("move its replicas away"))
 	}
 }
 

@@ -122,7 +122,7 @@ var machineCases = map[string]struct {
 		h.kill(3)
 	}, "machine_no_quorum down", -1, []string{
 		"machine m2 cannot commit", "m2: no voter is", "start node 3 as before",
-		"restore BACKUP --plan   then give up the replicas of all machines on node 3: raft-client " +
+		"restore BACKUP --plan   then give up the replicas of all machines on node 3: tidelock " +
 			"cluster remove 3 --force", "!cluster recover"}},
 	"a damaged replica beside a stopped one": {func(h *hosting) {
 		h.only(0, 1)

@@ -101,7 +101,7 @@ func stuckMoves(v *View) []Finding {
 	return f.end("the move of %s is not finishing", func(name string) {
 		f.advise(describe(name), seeOthers())
 		if mayCancel {
-			f.adviseIf(persists(), run("raft-client cluster rebalance --cancel"))
+			f.adviseIf(persists(), run("tidelock cluster rebalance --cancel"))
 		}
 	})
 }
@@ -197,7 +197,7 @@ func unknownReplicas(v *View) []Finding {
 func (f *Finding) adviseToReplace() {
 	id := f.Nodes[0]
 	f.adviseIf(when(ifChosen, nil, "the space is needed"), addNode(),
-		run("raft-client cluster drain %d", id), run("raft-client cluster remove %d", id),
+		run("tidelock cluster drain %d", id), run("tidelock cluster remove %d", id),
 		do(actRetire, "stop node %d, and keep its data directory if the data are needed", id).at(id))
 }
 

@@ -39,7 +39,7 @@ func PlanTransfer(g core.GroupStatus, node, to core.NodeID) TransferPlan {
 			p.Refused = fmt.Sprintf("node %d does not answer", to)
 			return p
 		case m.ID == to && m.Barred:
-			p.Refused = fmt.Sprintf("node %d may not lead; raft-client cluster why shows the reason", to)
+			p.Refused = fmt.Sprintf("node %d may not lead; tidelock cluster why shows the reason", to)
 			return p
 		case m.ID == to, to == 0 && eligible && !m.Barred && isBetterLeader(m, best):
 			best = m
@@ -49,7 +49,7 @@ func PlanTransfer(g core.GroupStatus, node, to core.NodeID) TransferPlan {
 	case best != nil:
 		p.To, p.Missing = best.ID, g.LastIndex-min(best.Match, g.LastIndex)
 	case to == 0:
-		p.Refused = "no other voter that answers may lead; raft-client cluster why shows the reason"
+		p.Refused = "no other voter that answers may lead; tidelock cluster why shows the reason"
 	default:
 		p.Refused = fmt.Sprintf("node %d is not a member", to)
 	}
@@ -84,7 +84,7 @@ func (v *View) PlanResync(id core.NodeID) ResyncPlan {
 			out.Refused = fmt.Sprintf("node %d has no replica of the machine", id)
 		case r.ID == id && r == v.Leader:
 			out.Refused = fmt.Sprintf("node %d is the leader, which cannot fetch its state from another "+
-				"node; first run raft-client cluster transfer", id)
+				"node; first run tidelock cluster transfer", id)
 		case r.ID == id:
 			out.Discards = r.Group.AppliedIndex
 		case r.Group != nil && r.Member != nil && r.Group.Quarantined == nil:

@@ -143,7 +143,7 @@ func stepsBefore(all []ArchiveReach) []Step {
 		return []Step{all[0].test().saying("before a recovery, test the backups, on a host " +
 			"that has their volume; if they have later writes, restore them instead")}
 	case !slices.Contains(lagging, core.DefaultMachine):
-		return []Step{further[0].test(), look("raft-client cluster why").saying("restore %s in "+
+		return []Step{further[0].test(), look("tidelock cluster why").saying("restore %s in "+
 			"place of a recovery; once the cluster has a leader, if need be by its own recovery, this "+
 			"prints the steps", machineNames(lagging))}
 	}
@@ -231,7 +231,7 @@ func (v *View) adviseToRestoreFirst(f *Finding) {
 	case steps[len(steps)-1].Act == actRestore:
 	case len(further) > 0 && all[0].Machine != core.DefaultMachine:
 		m, r := v.machine(further[0].Machine), further[0]
-		command := r.withSource(run("raft-client machine restore %s", m.group.Name)).as(actRestore).
+		command := r.withSource(run("tidelock machine restore %s", m.group.Name)).as(actRestore).
 			saying("restore the archive in place of a recovery")
 		restore.Loses = &Loss{[]string{m.group.Name}, union(m.group.Replicas, m.group.From...)}
 		restore.Steps = append([]Step{r.test()}, newAdviser(v, f).replace(m, command)...)

@@ -26,9 +26,9 @@ func TestCommandsHaveTheFlagsOfTheirReader(t *testing.T) {
 		v := NewView(nodes)
 		v.reader = c.reader
 		var f Finding
-		f.advise(Step{Act: actRun, Command: strings.Fields("raft-client " + c.command)})
+		f.advise(Step{Act: actRun, Command: strings.Fields("tidelock " + c.command)})
 		v.fitToReader(&f)
-		if want := "raft-client " + c.command + c.adds; f.Next[0] != want {
+		if want := "tidelock " + c.command + c.adds; f.Next[0] != want {
 			t.Errorf("got %s, want %s", f.Next[0], want)
 		}
 	}

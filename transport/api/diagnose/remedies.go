@@ -208,33 +208,24 @@ func (f *Finding) adviseLoss(c *Condition, loses Loss, steps ...Step) {
 	f.Advise(Remedy{If: c, Loses: &loses, Steps: steps})
 }
 
-// Advise adds a remedy, and its text to Next, unless the finding has it.
+// Advise adds a remedy, and its text to Next, unless the finding has it. Commands are given as
+// people type them; see byLink.
 func (f *Finding) Advise(r Remedy) {
+	r.Steps = slices.Clone(r.Steps)
+	for i, s := range r.Steps {
+		r.Steps[i].Command = byLink(s.Command)
+	}
 	if slices.ContainsFunc(f.Remedies, func(o Remedy) bool { return reflect.DeepEqual(o, r) }) {
 		return
 	}
-	f.Remedies, f.Next = append(f.Remedies, r), append(f.Next, r.lines()...)
+	f.Remedies, f.Next = append(f.Remedies, r), append(f.Next, r.Lines()...)
 }
 
 // hasRoom reports whether a finding can take another remedy.
 func (f *Finding) hasRoom() bool { return len(f.Remedies) < MaxRemedies }
 
-// spellings has the words by which a person runs the programs that commands name.
-var spellings = map[string][]string{"raft-client": {"tidelock"}, "raft-node": {"tidelock", "node"}}
-
-// Lines returns the text of a remedy for a person, in which each command begins with tidelock.
-func (r Remedy) Lines() []string {
-	r.Steps = slices.Clone(r.Steps)
-	for i, s := range r.Steps {
-		if len(s.Command) > 0 && spellings[s.Command[0]] != nil {
-			r.Steps[i].Command = slices.Concat(spellings[s.Command[0]], s.Command[1:])
-		}
-	}
-	return r.lines()
-}
-
-// lines returns the text of a remedy, with a line for each step. A command ends its line.
-func (r Remedy) lines() (list []string) {
+// Lines returns the text of a remedy, with a line for each step. A command ends its line.
+func (r Remedy) Lines() (list []string) {
 	lead := ""
 	switch {
 	case r.LosesAll != nil && r.If != nil && r.Loses != nil && r.Loses.Nodes != nil:
@@ -287,7 +278,7 @@ func (s Step) line(before []string) string {
 	}
 	text := strings.Replace(strings.Join(before, ", "), "then, ", "then ", 1)
 	var quoted []string
-	for _, word := range slices.Concat(s.Command, s.Flags) {
+	for _, word := range slices.Concat(asTyped(s.Command), s.Flags) {
 		quoted = append(quoted, quote.Shell(word))
 	}
 	if text != "" && quoted != nil {
@@ -344,9 +335,8 @@ func (f *Finding) rewrite(change func(command []string) []string) {
 
 // asksCluster reports whether a step has a command with the flags of a client.
 func (s Step) asksCluster() bool {
-	isRecover := len(s.Command) > 2 && s.Command[0] == "tidelock" && s.Command[1] == "recover"
-	isClient := len(s.Command) > 1 && s.Command[0] == "raft-client"
-	return isRecover || isClient
+	c := byLink(s.Command)
+	return begins(c, clientLink) || begins(c, "tidelock", "recover")
 }
 
 // onMachine makes the commands of a finding about the default machine act on another, and its
@@ -360,7 +350,7 @@ func (f *Finding) onMachine(name string) {
 	f.acceptOn(name)
 	f.decideOn(name)
 	f.rewrite(func(c []string) []string {
-		if strings.Join(c[1:], " ") == "cluster status" {
+		if slices.Equal(c[1:], []string{"cluster", "status"}) {
 			c = []string{c[0], "status"}
 		}
 		if actsOnMachine(c) {
@@ -372,9 +362,8 @@ func (f *Finding) onMachine(name string) {
 
 // actsOnMachine reports whether a command that asks the cluster is about one machine.
 func actsOnMachine(c []string) bool {
-	line := strings.Join(c[1:], " ")
 	return slices.Contains([]string{"status", "script", "calls", "timers", "timezones"}, c[1]) ||
-		strings.HasPrefix(line, "cluster resync ") || strings.HasPrefix(line, "cluster transfer ")
+		len(c) > 3 && (begins(c[1:], "cluster", "resync") || begins(c[1:], "cluster", "transfer"))
 }
 
 // Connect gives the commands of a report the flags by which its reader reaches the cluster, each as

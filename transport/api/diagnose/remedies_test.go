@@ -14,23 +14,20 @@ import (
 func TestTextIsMadeFromTheRemedy(t *testing.T) {
 	r := Report{Findings: []Finding{finding(Error, causeDown, nil, "")}}
 	f := &r.Findings[0]
-	f.advise(run("raft-client cluster resync %d", 2), look("df -h").at(2), freeSpace(2))
-	f.adviseIf(persists(), run("raft-client script push FILE --endpoints %s", "a b"))
+	f.advise(run("tidelock cluster resync %d", 2), look("df -h").at(2), freeSpace(2))
+	f.adviseIf(persists(), run("tidelock script push FILE --endpoints %s", "a b"))
 	f.adviseLoss(disksLost(2), Loss{[]string{"it's"}, []core.NodeID{2}},
-		run("raft-client cluster recover --on-machine %s --plan", "it's"))
+		run("tidelock cluster recover --on-machine %s --plan", "it's"))
 	f.onMachine("it's")
 	r.Connect([]string{"--endpoints=h:1"})
-	want := `raft-client cluster resync 2 --on-machine 'it'\''s' --endpoints=h:1
+	want := `tidelock cluster resync 2 --on-machine 'it'\''s' --endpoints=h:1
 then on the host of node 2: df -h
 then free some space on the disk of node 2
-if this persists: raft-client script push FILE --endpoints 'a b' --on-machine 'it'\''s'
+if this persists: tidelock script push FILE --endpoints 'a b' --on-machine 'it'\''s'
 if the data of node 2 is lost for good (recent writes to machine it's may be lost):
-  raft-client cluster recover --on-machine 'it'\''s' --plan --endpoints=h:1`
+  tidelock cluster recover --on-machine 'it'\''s' --plan --endpoints=h:1`
 	if got := strings.Join(f.Next, "\n"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-	if got := f.Remedies[0].Lines()[0]; !strings.HasPrefix(got, "tidelock cluster resync 2 ") {
-		t.Errorf("got %s for a person", got)
 	}
 	got, err := json.Marshal(f.Remedies[1])
 	want = `{"if":{"name":"persists","text":"this persists"},"steps":[{"act":"run","command":` +

@@ -64,7 +64,7 @@ func fewReplicas(v *View) []Finding {
 
 // setReplicas returns the command that chooses the number of replicas of a machine.
 func setReplicas(name string, n int) Step {
-	return run("raft-client machine set %s --replicas %d", name, n)
+	return run("tidelock machine set %s --replicas %d", name, n)
 }
 
 // isPostponed reports whether the wanted replicas of a machine wait for the cluster to grow.

@@ -91,7 +91,7 @@ func hostsWithoutMachine(v *View) (list []Finding) {
 		f := missing[name].Finding
 		f.Text = quote.Sprintf("hosts of [routes] names the machine %s, which does not exist", name)
 		f.Machines = nil // it is about the nodes
-		f.advise(look("raft-client machine list"), do(actReconfigure, "create or restore the machine; "+
+		f.advise(look("tidelock machine list"), do(actReconfigure, "create or restore the machine; "+
 			"or correct hosts, and restart these nodes one by one").at(f.Nodes...))
 		list = append(list, f)
 	}

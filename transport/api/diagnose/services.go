@@ -41,8 +41,8 @@ func services(v *View) (list []Finding) {
 		f := finding(Warning, causeCallsPaused, leader, "the machine was restored or recovered, and "+
 			"sends no outgoing requests")
 		f.adviseIf(when(ifChosen, nil, "the original no longer runs, in this cluster or another"),
-			look("raft-client calls list").saying("see which the original may have sent"),
-			run("raft-client calls resume"))
+			look("tidelock calls list").saying("see which the original may have sent"),
+			run("tidelock calls resume"))
 		list = append(list, f)
 	}
 	for _, s := range all {
@@ -63,7 +63,7 @@ func services(v *View) (list []Finding) {
 		if s.Held > s.Forbidden {
 			f := finding(Warning, causeCallsHeld, leader, "the service %s has %s", s.Name,
 				count(s.Held-s.Forbidden, "held request"))
-			f.advise(look("raft-client calls list").saying("see which the service may have executed"),
+			f.advise(look("tidelock calls list").saying("see which the service may have executed"),
 				do(actDecideCalls, "for each, run tidelock calls retry, calls answer or calls drop"))
 			list = append(list, f)
 		}

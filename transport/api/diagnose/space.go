@@ -130,7 +130,7 @@ func (f *Finding) adviseToShrink(g *core.GroupStatus) {
 	case g.EventBytes >= max(minNamedEvents, g.Size):
 		f.saw("events that the script has emitted take %d KiB, and its rows and timers %d KiB; "+
 			"deleting keys frees no events", g.EventBytes>>10, g.Size>>10)
-		c, step = "the older events are no longer needed", run("raft-client machine set %s --max-size "+
+		c, step = "the older events are no longer needed", run("tidelock machine set %s --max-size "+
 			"SIZE", cmp.Or(g.Name, core.DefaultMachine)).saying("limit the size; events keep a quarter")
 	case g.KeptBytes >= max(minNamedKept, g.Size):
 		f.saw("results kept for idempotency keys and sessions take %d KiB; no deletion frees them",

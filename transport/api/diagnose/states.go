@@ -160,7 +160,7 @@ func lagging(v *View, r *Replica) *Finding {
 		f.advise(seeOthers())
 		return &f
 	}
-	f.advise(do(actWait, "wait"), look("raft-client cluster status").saying("check that its LAG "+
+	f.advise(do(actWait, "wait"), look("tidelock cluster status").saying("check that its LAG "+
 		"falls"))
 	switch _, away := v.partition(v.Voters); {
 	case slices.ContainsFunc(away, func(o *Replica) bool { return o != r }): // r may be needed
@@ -200,12 +200,12 @@ func notPromoted(v *View, r *Replica) *Finding {
 	f.saw("it is known to hold entries up to %d of %d", r.Member.Match, v.Commit)
 	if r.Member.Alive {
 		f.advise(askAgain("later"))
-		f.adviseIf(persists(), run("raft-client cluster promote %d --force", r.ID))
+		f.adviseIf(persists(), run("tidelock cluster promote %d --force", r.ID))
 	} else {
 		f.saw("%s", v.describeAbsence(r))
 		f.advise(start(r.ID).saying("start it with the flags of the others, and").
 			with("--id %d --join %s", r.ID, v.join(r.ID)))
-		f.adviseIf(hostsGone(r.ID), run("raft-client cluster remove %d", r.ID))
+		f.adviseIf(hostsGone(r.ID), run("tidelock cluster remove %d", r.ID))
 	}
 	return &f
 }
@@ -237,7 +237,7 @@ func changePending(v *View) []Finding {
 		f.saw("%d of the %s (%s) answer, and %d are needed", len(there), count(len(h), what), names(h),
 			h.Majority())
 	}
-	f.advise(look("raft-client cluster members"), askAgain("later"))
+	f.advise(look("tidelock cluster members"), askAgain("later"))
 	return []Finding{f}
 }
 
@@ -303,8 +303,8 @@ func scriptMismatch(v *View, r *Replica) *Finding {
 		"one in the log", r.ID)
 	f.saw("runs %s, the file is %s", s.Runs, s.Local)
 	f.adviseIf(when(ifChosen, nil, "the file is the newer one"),
-		look("raft-client script check FILE"),
-		run("raft-client script push FILE"))
+		look("tidelock script check FILE"),
+		run("tidelock script push FILE"))
 	f.advise(do(actReconfigure, "restart node %d without --script", r.ID).at(r.ID))
 	return &f
 }

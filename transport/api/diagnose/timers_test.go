@@ -15,7 +15,7 @@ func TestFailedTimersAreFound(t *testing.T) {
 		cause, text, steps string
 	}{
 		"held": {held, "timers_held", "has 1 held timer", "timers list --held"},
-		"lost": {lost, "timers_lost", "has lost 2 timers", "raft-client script upgrade"},
+		"lost": {lost, "timers_lost", "has lost 2 timers", "tidelock script upgrade"},
 	} {
 		nodes := healthyNodes()
 		for i := range nodes {

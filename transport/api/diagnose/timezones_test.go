@@ -10,7 +10,7 @@ import (
 
 func TestNewerRulesForAZoneInUseAreFound(t *testing.T) {
 	const tokyo = "Asia/Tokyo"
-	const update, push = "raft-client timezones update", "version 2 of the library"
+	const update, push = "tidelock timezones update", "version 2 of the library"
 	dir := t.TempDir()
 	t.Setenv("ZONEINFO", dir)
 	if err := zoneinfo.WriteFixed(dir, "2030b", map[string]int32{tokyo: 0}); err != nil {

@@ -24,7 +24,7 @@ func down(v *View, r *Replica) *Finding {
 	f := r.finding(Error, causeDown, "node %d is down or unreachable", r.ID)
 	f.saw("%s", v.describeAbsence(r))
 	f.advise(v.restart(r))
-	inspect := run("raft-client cluster why --data DIR").as(actAskThere).at(r.ID)
+	inspect := run("tidelock cluster why --data DIR").as(actAskThere).at(r.ID)
 	if v.discovers(r.ID) { // it joins by itself if its directory is gone
 		f.adviseIf(when(ifRefuses, f.Nodes, "it exits at once"), inspect.saying("check its data"))
 	} else { // a directory that is only damaged may still have the only copy of a machine
@@ -89,7 +89,7 @@ func apiUnreachable(v *View, r *Replica) *Finding {
 	} else {
 		f.saw("%s: %s", r.Node.Endpoint, r.Node.reason())
 	}
-	f.advise(run("raft-client cluster why --endpoints %d=HOST:PORT", r.ID).as(actAskThere).
+	f.advise(run("tidelock cluster why --endpoints %d=HOST:PORT", r.ID).as(actAskThere).
 		saying("with the address of its --api-listen"))
 	f.advise(do(actFixNetwork, "let this host reach the client port of node %d", r.ID).at(r.ID))
 	return &f

@@ -27,7 +27,7 @@ func endingTokens(v *View) []Finding {
 					"is refused", "expired"
 			}
 			f.saw("such tokens: %d; the first %s at %s", t.Count, verb, first.UTC().Format(time.RFC3339))
-			f.advise(run("raft-client token list").as(actLook), do(actFixClients, "give the client a new "+
+			f.advise(run("tidelock token list").as(actLook), do(actFixClients, "give the client a new "+
 				"token from tidelock token create, or revoke one that is no longer used"))
 			return []Finding{f}
 		}
@@ -79,7 +79,7 @@ func openTopics(v *View) (list []Finding) {
 			}
 		})
 		list = append(list, f.end("every end user may watch all events of %s", func(string) {
-			f.advise(run("raft-client user list").as(actLook), do(actFixClients, "grant each such role of "+
+			f.advise(run("tidelock user list").as(actLook), do(actFixClients, "grant each such role of "+
 				"%s again, with the same --on-machine if it has one, and with --on 'command:*' --on "+
 				"'query:*', and --on topic:NAME for each public topic; then revoke the former", i.Name))
 		})...)
@@ -102,7 +102,7 @@ func unlimitedUsers(v *View) (list []Finding) {
 		v.eachMatching(i.Writes, func(name string, g core.GroupStatus) {
 			if g.MaxSize == 0 && (g.Size > 0 || g.Installed > 0) { // only a Lua machine has a size
 				f.add(name, nil, "it has no size limit, and the end users of %s may write", i.Name)
-				steps = append(steps, run("raft-client machine set %s --max-size SIZE", name))
+				steps = append(steps, run("tidelock machine set %s --max-size SIZE", name))
 			} else if !i.HasQuota {
 				f.include(name, nil)
 			}
@@ -110,7 +110,7 @@ func unlimitedUsers(v *View) (list []Finding) {
 		steps = steps[:min(len(steps), maxNamed)]
 		if !i.HasQuota {
 			f.saw("the user %s has no quota of connections", i.Name)
-			steps = append(steps, run("raft-client user quota %s --connections 32", i.Name))
+			steps = append(steps, run("tidelock user quota %s --connections 32", i.Name))
 		}
 		list = append(list, f.end("one end user can take all free capacity or all connections of %s",
 			func(string) { f.advise(steps...) })...)

@@ -168,7 +168,7 @@ func (v *View) mixedFleet(fleet []scripted, age time.Duration) Finding {
 	if v.isPatternOf(fleet, stem(target)) {
 		target = stem(target) + "*"
 	}
-	f.advise(run("raft-client script push FILE --on-machine %s", target).saying("%s", purpose))
+	f.advise(run("tidelock script push FILE --on-machine %s", target).saying("%s", purpose))
 	return f
 }
 

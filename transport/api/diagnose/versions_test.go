@@ -32,7 +32,7 @@ func (h *hosting) run(machine int, script string, age time.Duration) {
 }
 
 func TestVersionsDifferOnlyInAFleetAndForLong(t *testing.T) {
-	const five, push = "t-1 t-2 t-3 t-9 t-10", "raft-client script push FILE --on-machine "
+	const five, push = "t-1 t-2 t-3 t-9 t-10", "tidelock script push FILE --on-machine "
 	pushed := func(h *hosting) { h.run(0, shop2, time.Hour) }
 	for name, c := range map[string]struct {
 		machines string

@@ -88,7 +88,7 @@ func unlimitedVisitors(v *View) []Finding {
 	}
 	return f.end("visitors can fill the nodes: routes take commands from anybody, and no size limit "+
 		"bounds %s", func(name string) {
-		f.advise(run("raft-client machine set %s --max-size SIZE", name).saying("set a limit"))
+		f.advise(run("tidelock machine set %s --max-size SIZE", name).saying("set a limit"))
 	})
 }
 

@@ -51,7 +51,7 @@ func TestVotersWhoseDiskHasNoPlaceDoNotCount(t *testing.T) {
 			"error [3] no leader can be elected: of 3 voters, 2 answer, but only 1 of these may vote, " +
 				"because the others have new disks; 2 votes are needed",
 			[]string{"start node 1 as before, on the same data directory",
-				"if node 3 has never had another disk than this one: raft-client cluster admit 3"},
+				"if node 3 has never had another disk than this one: tidelock cluster admit 3"},
 		},
 		"one has lost its disk": {
 			func(w []Node) { withoutLeader(w); w[2].Status.DiskID = 9 },

@@ -194,8 +194,8 @@ func (v *View) adviseOnAllEmpty(f *Finding) {
 		do(actRestore, "run tidelock restore with it in place of init: on any one host, with the "+
 			"--config or the flags of its node"))
 	f.adviseIf(when(ifNew, nil, "this is a new cluster, which has never had data"),
-		append(steps, run("raft-node init").saying("run this once, on any one host, with the --config "+
-			"or the flags of its node"))...)
+		append(steps, run("tidelock node init").saying("run this once, on any one host, with the "+
+			"--config or the flags of its node"))...)
 }
 
 // adviseOnSeenHistories adds the remedies for nodes that cannot choose among several histories.
@@ -223,7 +223,7 @@ func (v *View) askSeen() Step {
 	if list == nil {
 		return askAtAll()
 	}
-	return run("raft-client cluster why --endpoints %s", strings.Join(list, ",")).as(actAskThere).
+	return run("tidelock cluster why --endpoints %s", strings.Join(list, ",")).as(actAskThere).
 		saying("on a host that reaches the nodes with data")
 }
 

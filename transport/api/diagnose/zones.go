@@ -157,13 +157,13 @@ func (v *View) spreadSteps(crowd []*Replica) []Step {
 		spare := slices.MinFunc(spares, func(a, b *Replica) int {
 			return cmp.Compare(len(inZone(staying, a.zone())), len(inZone(staying, b.zone())))
 		})
-		promote := run("raft-client cluster promote %d", spare.ID).
+		promote := run("tidelock cluster promote %d", spare.ID).
 			saying("give a vote to the spare in zone %s", spare.zone())
 		if !isOdd {
 			return []Step{promote}
 		}
 		return []Step{promote, do(actWait, "wait until it is a voter"),
-			run("raft-client cluster demote %d", leaving.ID).
+			run("tidelock cluster demote %d", leaving.ID).
 				saying("take a vote from zone %s", leaving.zone())}
 	}
 	return []Step{v.startNewBeside(staying), askAgain("once it has joined")}

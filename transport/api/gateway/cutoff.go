@@ -110,7 +110,7 @@ func errAlone() error { return refusal("has reached no node") }
 
 func refusal(why string) error {
 	return fmt.Errorf("%w: %w", &core.NotLeaderError{}, api.CutOff("the gateway %s for %v; use "+
-		"another address, or run raft-client cluster why", why, api.CutOffTime))
+		"another address, or run tidelock cluster why", why, api.CutOffTime))
 }
 
 // needsLeader reports whether a request is a call of the machine that no node can answer after

@@ -26,8 +26,7 @@ func (s *shared) Protocol() core.Protocol {
 	full := wire.Welcome{Version: wire.VersionOrigin, Refusal: wire.RefusedFull}
 	plain := wire.Welcome{Version: wire.VersionOrigin, Refusal: wire.RefusedPlain}
 	return core.Protocol{
-		Name: "Tidelock's own (raft-client)", First: []string{"TL"}, Full: full.Append(nil),
-		Plain: plain.Append(nil),
+		Name: "Tidelock's own", First: []string{"TL"}, Full: full.Append(nil), Plain: plain.Append(nil),
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // TestAdvisedCommandsExist reads the commands of remedies from the source, since the seeds do not
@@ -20,14 +21,19 @@ func TestAdvisedCommandsExist(t *testing.T) {
 	if err != nil || paths == nil {
 		t.Fatalf("got %q, %v", paths, err)
 	}
-	advised := regexp.MustCompile(`(?:run|look)\("((?:raft-client|tidelock) [^"]*)"`)
+	advised := regexp.MustCompile(`(?:run|look)\("(tidelock [^"]*)"`)
 	for _, path := range paths {
 		source, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, m := range advised.FindAllStringSubmatch(string(source), -1) {
-			words := strings.Fields(m[1])
+			var f diagnose.Finding
+			f.Advise(diagnose.Remedy{Steps: []diagnose.Step{{Command: strings.Fields(m[1])}}})
+			words := f.Remedies[0].Steps[0].Command
+			if words[0] == "raft-node" { // the operator starts nodes without it
+				continue
+			}
 			c := rootOf(words[0], connect.Env{})
 			for _, word := range words[1:] {
 				if name, isFlag := strings.CutPrefix(word, "--"); isFlag && !hasFlag(c, name) {

@@ -78,7 +78,8 @@ func (c *console) line(y asking, words ...string) []string {
 	return append(line, "--endpoints", strings.Join(endpoints, ","))
 }
 
-// run runs raft-client or tidelock, and returns its standard output.
+// run runs tidelock or its link raft-client, as Step.Command names them, and returns its standard
+// output.
 func (c *console) run(line []string) (string, error) {
 	c.parsing.Lock()
 	parsed := sync.OnceFunc(c.parsing.Unlock)

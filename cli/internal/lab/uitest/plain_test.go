@@ -54,7 +54,7 @@ func finding(severity, cause, follows string, machines ...string) object {
 	f := object{
 		"severity": severity, "cause": cause, "text": "text of " + cause, "nodes": []int{3},
 		"evidence": []string{"<b>seen</b>"}, "guide": "docs/operate/recover.md",
-		"next":     []string{"look: raft-client cluster status", "then start it", "raft-node --discover db"},
+		"next":     []string{"look: tidelock cluster status", "then start it", "tidelock node --discover db"},
 		"remedies": []object{{"steps": []object{{}, {}}}, {"steps": []object{{}}}},
 	}
 	if follows != "" {

@@ -2,7 +2,7 @@
 // Lists the findings of cluster why. Each is one line, which opens to its evidence and remedies.
 
 import { byId, h, update } from "./dom.js";
-import { advice, badge, integer } from "./format.js";
+import { badge, integer } from "./format.js";
 
 /**
  * @typedef {object} Finding as in docs/reference/json.md
@@ -98,10 +98,10 @@ function describe(f) {
     content.hasChildNodes() && [h("dt", {}, name), h("dd", {}, content)];
   return [
     h("summary", {},
-      h("h3", {}, advice(f.text)),
+      h("h3", {}, f.text),
       badge(TONES.get(f.severity) ?? "", [f.severity, f.cause].filter(Boolean).join(": "))),
     h("dl", {},
-      part("Seen", h("ul", {}, f.evidence?.map((text) => h("li", {}, advice(text))))),
+      part("Seen", h("ul", {}, f.evidence?.map((text) => h("li", {}, text)))),
       part("Next", h("ol", {}, remediesOf(f).map((lines) => h("li", {}, lines.map(step))))),
       part("More", h("code", {}, f.guide || null))),
   ];
@@ -122,6 +122,6 @@ function remediesOf({ next = [], remedies = [] }) {
  * @param {string} line
  */
 function step(line) {
-  const [words, command] = advice(line.trim()).split(/(?<=^|: )((?:tidelock |--).*)/s);
+  const [words, command] = line.trim().split(/(?<=^|: )((?:tidelock |--).*)/s);
   return h("p", {}, words, command && h("code", {}, command));
 }

@@ -3,7 +3,7 @@
 // and it has elements for one page of rows only.
 
 import { byId, h, update } from "./dom.js";
-import { advice, badge, bytes, count, integer } from "./format.js";
+import { badge, bytes, count, integer } from "./format.js";
 import { STATES, judge } from "./states.js";
 
 /** @typedef {import("./states.js").Judged} Machine */
@@ -171,7 +171,7 @@ function row(m) {
   const size = m.size || m.max_size ? bytes(m.size ?? 0) : "–";
   return h("tr", {},
     h("td", {}, h("button", { class: "link", onclick: () => onChosen(m.name) }, m.name)),
-    h("td", { title: m.problems.map((f) => advice(f.text)).join("\n") },
+    h("td", { title: m.problems.map((f) => f.text).join("\n") },
       h("div", {}, badge(m.tone, m.state))),
     h("td", {}, h("div", {}, m.script_hash
       ? [`${m.script_name} v${m.script_version} `, h("code", { class: "muted" }, m.script_hash)]

@@ -33,14 +33,9 @@ export const notice = (tone, ...text) => h("p", { class: `notice ${tone}` }, tex
 export const facts = (values) =>
   Object.entries(values).map(([name, v]) => h("div", {}, h("dt", {}, name), h("dd", {}, v)));
 
-// advice names the commands in a text of a node by tidelock, the only program that every user has.
-export const advice = (text) =>
-  text.replace(/(?<![\w/.=:@-])raft-client(?= [a-z])/g, "tidelock")
-    .replace(/(?<![\w/.=:@-])raft-node(?= --[a-z]| init\b)/g, "tidelock node");
-
 // failure shows an ApiError.
 export function failure(error) {
-  return notice("bad", h("b", {}, error.code ?? "error"), ": ", advice(error.message),
+  return notice("bad", h("b", {}, error.code ?? "error"), ": ", error.message,
     error.isUnknown && ". It may or may not have been carried out; check before you repeat it.");
 }
 

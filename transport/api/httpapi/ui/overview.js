@@ -5,7 +5,7 @@
 import { session } from "./api.js";
 import { byId, h, update } from "./dom.js";
 import * as findings from "./findings.js";
-import { advice, badge, bytes, count, duration, facts, failure, integer } from "./format.js";
+import { badge, bytes, count, duration, facts, failure, integer } from "./format.js";
 import { chartsOf, readStats } from "./functions.js";
 
 let shownAt; // the time of the last answer
@@ -47,8 +47,8 @@ export function showError(error) {
   document.body.classList.add("outdated");
   const title = { 401: "Not signed in", 403: "Status not permitted", 404: "No such machine" }[error.status];
   const age = shownAt ? `; this is the state at ${shownAt.toLocaleTimeString()}` : "";
-  if (title) showVerdict("", title, advice(error.message) + age);
-  else showVerdict("bad", error.status ? "No status" : "No connection", advice(error.message) + age);
+  if (title) showVerdict("", title, error.message + age);
+  else showVerdict("bad", error.status ? "No status" : "No connection", error.message + age);
 }
 
 function verdictOf({ healthy, spare, findings: all, unchecked }) {
@@ -82,7 +82,7 @@ function nodeCard(node, self) {
       node.problems?.length > 0 && h("span", { class: "badge warn", title: node.problems.join(", ") }, node.problems[0]),
       roleBadge(node)),
     clipped(about.filter(Boolean).join(" · "), "one-line"),
-    answers(node) ? progress(node) : clipped(advice(node.error ?? ""), "two-lines"));
+    answers(node) ? progress(node) : clipped(node.error ?? "", "two-lines"));
 }
 
 function progress(node) {

@@ -2,7 +2,7 @@
 
 import { ask } from "./api.js";
 import { byId, h, onSubmit, update } from "./dom.js";
-import { advice, count, failure, integer, notice } from "./format.js";
+import { count, failure, integer, notice } from "./format.js";
 
 const APPLY_SECONDS = 60; // the longest timeout of the API; a resync copies the whole state
 
@@ -28,7 +28,7 @@ export async function propose(title, operation, args) {
     showState(own,
       (!plan.refused || canForce) && describe[operation](plan, args),
       plan.refused
-        ? notice("warn", `Refused: ${advice(plan.refused)}`)
+        ? notice("warn", `Refused: ${plan.refused}`)
         : notice("", "Nothing has changed yet."));
     byId("force").hidden = !canForce;
     apply.disabled = Boolean(plan.refused);

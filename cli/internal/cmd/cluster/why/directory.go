@@ -155,7 +155,7 @@ func rejoin(f *diagnose.Finding, id core.NodeID, dir string, e elsewhere, c *dia
 	if !e.isKnown { // a removal needs a leader, and gives up the directory
 		return
 	}
-	remove := []string{"raft-client", "cluster", "remove", fmt.Sprint(id)}
+	remove := []string{"tidelock", "cluster", "remove", fmt.Sprint(id)}
 	if r.Loses != nil {
 		remove = append(remove, "--force")
 	}

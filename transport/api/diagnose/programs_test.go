@@ -1,0 +1,29 @@
+package diagnose
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestProgramsGetTheLinkAndPeopleTidelock gives each command as a rule writes it, and as a witness
+// of any version sends it.
+func TestProgramsGetTheLinkAndPeopleTidelock(t *testing.T) {
+	for typed, linked := range map[string]string{
+		"tidelock cluster remove 3":             "raft-client cluster remove 3",
+		"tidelock machine describe raft-client": "raft-client machine describe raft-client",
+		"tidelock node init":                    "raft-node init",
+		"tidelock rejoin raft-node":             "tidelock rejoin raft-node",
+		"tidelock log replay DIR":               "tidelock log replay DIR",
+		"df -h":                                 "df -h",
+	} {
+		for _, given := range []string{typed, linked} {
+			var f Finding
+			f.advise(Step{Act: actRun, Command: strings.Fields(given)})
+			got := strings.Join(f.Remedies[0].Steps[0].Command, " ")
+			if got != linked || !slices.Equal(f.Next, []string{typed}) {
+				t.Errorf("%s: got %q and %q, want %q and %q", given, got, f.Next, linked, typed)
+			}
+		}
+	}
+}
