@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -105,10 +105,7 @@ func readPage(ctx context.Context, query func() (core.Reply, error)) (page, erro
 			return p, err
 		}
 		if tries > 0 {
-			select {
-			case <-time.After(rest):
-			case <-ctx.Done():
-			}
+			_ = sleep.For(ctx, rest)
 		}
 	}
 	return page{}, fmt.Errorf("%w: %w: the node is not recording changes of keys yet; try again",

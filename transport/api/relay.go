@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 const (
@@ -137,12 +138,7 @@ func (r *Relay) renew(reminder core.Request, mayStart bool) bool {
 // remind repeats remindAll, because nodes restart and others join. The rounds overlap, so that a
 // node that does not answer delays no other. They pause if the user has no quota to spare.
 func (r *Relay) remind() {
-	for {
-		select {
-		case <-time.After(remindPause):
-		case <-r.ctx.Done():
-			return
-		}
+	for sleep.For(r.ctx, remindPause) == nil {
 		r.mu.Lock()
 		reminder, isPaused := r.reminder, time.Since(r.overQuota) < AliveTime
 		isOver := time.Since(r.asked) > remindLinger

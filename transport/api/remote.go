@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -98,10 +99,8 @@ func Resume(ctx context.Context, stream func() error, stalled func(error) error)
 		if err := stalled(err); err != nil {
 			return err
 		}
-		select {
-		case <-time.After(stallPause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep.For(ctx, stallPause); err != nil {
+			return err
 		}
 	}
 }
@@ -144,10 +143,7 @@ func (n *remoteNodes) followMembers() {
 		if c, ok := n.client.(interface{ Remotes() int }); ok {
 			pause = max(pause, pause*time.Duration(c.Remotes())/maxStatuses)
 		}
-		select {
-		case <-time.After(pause):
-		case <-n.ctx.Done():
-		}
+		_ = sleep.For(n.ctx, pause)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -50,10 +51,8 @@ func (s *Streams) outlastLoad(ctx context.Context, attempt func() error) error {
 			errors.Is(err, access.ErrQuota) || time.Now().After(end) || !s.isReady() {
 			return err
 		}
-		select {
-		case <-time.After(stallPause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep.For(ctx, stallPause); err != nil {
+			return err
 		}
 	}
 }

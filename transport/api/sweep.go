@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -38,10 +39,7 @@ type sweeper struct {
 func (s *Streams) sweep() {
 	var kept sweeper
 	for {
-		select {
-		case <-time.After(followRest):
-		case <-s.ctx.Done():
-		}
+		_ = sleep.For(s.ctx, followRest)
 		oldest, isDue, ok := s.oldestFeed()
 		if !ok {
 			return

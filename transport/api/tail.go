@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api/internal/pulse"
 )
 
@@ -121,10 +122,7 @@ func (s *Streams) wake() {
 func (s *Streams) watch() {
 	for s.isAwaited() {
 		s.askForMore()
-		select {
-		case <-time.After(rest):
-		case <-s.ctx.Done():
-		}
+		_ = sleep.For(s.ctx, rest)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -244,10 +245,7 @@ func (w *waiter) isDue(ctx context.Context, atLeast core.Index) (bool, error) {
 		// Not wrapped: the cause may be a timeout or an unknown outcome, but only of the query.
 		return false, fmt.Errorf("%w: wait for an event: %v", client.ErrUnavailable, err)
 	}
-	select {
-	case <-time.After(stallPause):
-	case <-ctx.Done():
-	}
+	_ = sleep.For(ctx, stallPause)
 	return false, nil
 }
 
@@ -277,10 +275,8 @@ func (w *waiter) do(ctx context.Context, kind core.RequestKind, data []byte) (co
 		if !errors.Is(err, access.ErrQuota) || tries == 0 {
 			return reply, err
 		}
-		select {
-		case <-time.After(stallPause):
-		case <-ctx.Done():
-			return reply, ctxerr.Mark(err, ctx.Err())
+		if end := sleep.For(ctx, stallPause); end != nil {
+			return reply, ctxerr.Mark(err, end)
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
@@ -97,10 +99,7 @@ func (c *Client) unavailable(t *task, end error) error {
 
 // reachable says how many of the nodes have answered.
 func reachable(n, all int) string {
-	text := fmt.Sprintf("%d of %d nodes are reachable", n, all)
-	if n == 1 {
-		text = fmt.Sprintf("1 of %d nodes is reachable", all)
-	}
+	text := fmt.Sprintf("%d of %d nodes %s reachable", n, all, english.PluralWord(n, "is", "are"))
 	if n < all {
 		return "only " + text
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -165,8 +167,9 @@ func checkBounded(w *world) error {
 			return err
 		}
 		if held := heap() - before; held > maxHeldBytes {
-			return fmt.Errorf("after %d MiB to node %d, %d MiB are held, limit %d MiB",
-				floodMessages*floodBytes>>20, to.id, held>>20, maxHeldBytes>>20)
+			return fmt.Errorf("after %s to node %d, %s are held, limit %s",
+				humanize.IBytes(floodMessages*floodBytes), to.id, humanize.IBytes(uint64(held)),
+				humanize.IBytes(maxHeldBytes))
 		}
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 const (
@@ -20,9 +22,7 @@ func Confirm(ctx context.Context, c Client, nodes []Node) []Node {
 	nodes = slices.Clone(nodes)
 	began := time.Now()
 	for waited := time.Duration(0); waited < confirmTime && NewView(nodes).isOnHearsay(waited); {
-		select {
-		case <-time.After(confirmPause):
-		case <-ctx.Done():
+		if sleep.For(ctx, confirmPause) != nil {
 			return nodes
 		}
 		waited = time.Since(began)

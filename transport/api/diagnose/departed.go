@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
@@ -82,7 +84,7 @@ func goneLearners(v *View) []Finding {
 		return nil
 	}
 	f := finding(Warning, causeLearnerGone, v.gone, "%s without replicas (%s) can hold up cluster "+
-		"upgrade and log purge", count(len(v.gone), "silent learner"), namesOfFirst(v.gone))
+		"upgrade and log purge", english.Plural(len(v.gone), "silent learner", ""), namesOfFirst(v.gone))
 	f.saw("a learner that returns is a spare again; a leader that has not heard one for 24 hours " +
 		"removes it, unless it is drained, or ran with --learner or --id")
 	remove := run("tidelock cluster remove")

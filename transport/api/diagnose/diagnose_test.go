@@ -345,7 +345,7 @@ func TestHeadlines(t *testing.T) {
 			silent(w, 3)
 		},
 		"no node answers at e:1, " +
-			"e:2, e:3": func(w []Node) { silent(w, 1); silent(w, 2); silent(w, 3) },
+			"e:2 and e:3": func(w []Node) { silent(w, 1); silent(w, 2); silent(w, 3) },
 	} {
 		w := healthyNodes()
 		change(w)

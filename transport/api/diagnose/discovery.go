@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -312,8 +314,8 @@ func (v *View) formerNotes() (list []Note) {
 			Act: actDeleteAside, Nodes: at, Command: append([]string{"rm", "-r", "--"}, d.Former...),
 		})...)
 		list = append(list, Note{r.ID, quote.Sprintf("node %d keeps the data that its host had before "+
-			"it was removed: %s. It does not use them, and they may be deleted", r.ID, listed(d.Former)),
-			f.Next, f.Remedies})
+			"it was removed: %s. It does not use them, and they may be deleted", r.ID,
+			english.WordSeries(quote.Each(d.Former), "and")), f.Next, f.Remedies})
 	}
 	return list
 }

@@ -3,6 +3,8 @@ package diagnose
 import (
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -110,7 +112,7 @@ func diskLow(v *View, r *Replica) *Finding {
 	f := r.finding(Warning, causeDiskLow, "the disk of node %d %s", r.ID, orNoInodes(d, state))
 	f.sawFree(d)
 	if d.NeededBytes >= 1<<20 && isLowOnBytes(d) && !d.OutOfInodes {
-		f.saw("its largest machine needs %d MiB of them to grow", d.NeededBytes>>20)
+		f.saw("its largest machine needs %s of them to grow", humanize.IBytes(d.NeededBytes))
 	}
 	f.explainDisk(r.ID, d)
 	f.advise(makeRoom(r.ID, d)...)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -77,9 +79,9 @@ func failingCalls(v *View) (list []Finding) {
 		f := finding(Warning, causeCallFails, []*Replica{v.Leader},
 			"the request %s to the service %s keeps failing", c.ID, s.Name)
 		f.saw("%s; no final answer for %v, after %s of node %d", c.Outcome, failing.Round(time.Second),
-			count(c.Attempts, "attempt"), v.Leader.ID)
+			english.Plural(c.Attempts, "attempt", ""), v.Leader.ID)
 		if s.Failing > 1 {
-			f.saw("%d of %s have failed", s.Failing, count(s.Pending, "pending request"))
+			f.saw("%d of %s have failed", s.Failing, english.Plural(s.Pending, "pending request", ""))
 		}
 		f.advise(look("tidelock calls list %s", s.Name).saying("see the request"),
 			do(actFixService, "have the service give it a final answer; it is held when its idempotency "+

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -108,7 +110,7 @@ func healing(v *View) (list []Finding) {
 			continue
 		}
 		f := finding(Warning, causeHealing, []*Replica{{ID: n.Node}}, "the leader moves %s from node "+
-			"%d to other nodes", count(movable, "replica"), n.Node)
+			"%d to other nodes", english.Plural(movable, "replica", ""), n.Node)
 		f.saw("node %d has not answered this leader for %v", n.Node, age(n.SilentMS))
 		if n.MovesInMS > 0 {
 			f.Text += fmt.Sprintf(" in %v, unless node %d returns", age(n.MovesInMS), n.Node)
@@ -159,9 +161,11 @@ func cannotHeal(v *View) (list []Finding) {
 				}
 			}
 			// A later version may have other causes.
-			f.saw("%s: %s", count(s.Count, "machine"), cmp.Or(stuckCauses[s.Cause].text, s.Cause))
+			f.saw("%s: %s", english.Plural(s.Count, "machine", ""),
+				cmp.Or(stuckCauses[s.Cause].text, s.Cause))
 		}
-		f.Text = fmt.Sprintf("%s on node %d cannot move to another node", count(total, "replica"), n.Node)
+		f.Text = fmt.Sprintf("%s on node %d cannot move to another node",
+			english.Plural(total, "replica", ""), n.Node)
 		f.advise(start(n.Node))
 		if v.isMember(n.Node) && v.stuckCauseOf(n.Node) != "" {
 			f.adviseIf(hostsGone(n.Node), v.startReplacement(v.find(n.Node)))

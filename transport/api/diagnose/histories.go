@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -170,8 +172,8 @@ func (v *View) describeSide(s, other *side) string {
 		parts = append(parts, "last applied entry written at "+
 			time.Unix(0, g.AppliedTime).UTC().Format(time.RFC3339))
 	}
-	return fmt.Sprintf("%s, has %s and %s, and holds: %s", text, count(len(s.Voters), "voter"), leader,
-		strings.Join(parts, "; "))
+	return fmt.Sprintf("%s, has %s and %s, and holds: %s", text,
+		english.Plural(len(s.Voters), "voter", ""), leader, strings.Join(parts, "; "))
 }
 
 // machinesOf returns the named machines that a history is known to have, ascending.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // adviser plans the remedies of one finding that depend on the state of the cluster. It only reads
@@ -104,7 +105,7 @@ func rivalLogs(survivors []*Replica, uncounted []core.NodeID) []core.NodeID {
 
 // planRecovery returns the steps that plan a recovery, which needs the log of each survivor.
 func planRecovery(survivors []core.NodeID) []Step {
-	list := commaList(survivors)
+	list := strings.Join(quote.Each(survivors), ",")
 	plan := run("tidelock recover DIR --survivors %s --plan", list).as(actPlan).at(survivors...)
 	if len(survivors) == 1 {
 		return []Step{plan}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -54,10 +56,10 @@ func (v *View) machineSummary() string {
 	if len(v.machines) == 0 {
 		return ""
 	}
-	text := "; " + count(len(v.machines), "more machine")
+	text := "; " + english.Plural(len(v.machines), "more machine", "")
 	m := slices.MinFunc(v.machines, func(a, b *machine) int { return a.Tolerance() - b.Tolerance() })
 	if spare := m.Tolerance(); spare >= 0 && !m.isUnknown {
-		return text + ", the weakest tolerates " + count(spare, "failure")
+		return text + ", the weakest tolerates " + english.Plural(spare, "failure", "")
 	}
 	var stopped, unknown []string
 	for _, m := range v.machines {
@@ -368,7 +370,8 @@ func notSurveyed(v *View) []Finding {
 	if len(f.Nodes)+len(f.Machines) == 0 {
 		return nil
 	}
-	f.Text = fmt.Sprintf("the replicas on %s were not checked", count(len(f.Nodes), "node"))
+	f.Text = fmt.Sprintf("the replicas on %s were not checked",
+		english.Plural(len(f.Nodes), "node", ""))
 	if len(f.Machines) > 0 {
 		f.Text += quote.Sprintf(", and no leader of %s has answered", machineNames(f.Machines))
 	}

@@ -1,6 +1,8 @@
 package diagnose
 
 import (
+	"github.com/dustin/go-humanize"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -26,7 +28,8 @@ func memoryLow(v *View, r *Replica) *Finding {
 	case m.SoftLimitBytes > 0 && m.UsedBytes > m.SoftLimitBytes:
 		f = r.finding(Warning, causeMemoryLow, "node %d uses more memory than GOMEMLIMIT: the garbage "+
 			"collector slows it down", r.ID)
-		f.saw("%d MiB are in use, and GOMEMLIMIT is %d MiB", m.UsedBytes>>20, m.SoftLimitBytes>>20)
+		f.saw("GOMEMLIMIT is %s, and %s more are in use", humanize.IBytes(uint64(m.SoftLimitBytes)),
+			humanize.IBytes(uint64(m.UsedBytes-m.SoftLimitBytes)))
 		f.advise(do(actReconfigure, "restart node %d with a higher GOMEMLIMIT, or none", r.ID).at(r.ID))
 	default:
 		return nil
@@ -54,7 +57,7 @@ func (v *View) lacksMemory(g *core.GroupStatus) Finding {
 		"that add data are refused; reads and deletions go on", full.ID)
 	f.saw("its leader, node %d, answers them with %s", v.Leader.ID, core.CodeMemoryFull)
 	if g.Size > 0 {
-		f.saw("the state of the machine has %d KiB", g.Size>>10)
+		f.saw("the state of the machine has %s", humanize.IBytes(uint64(g.Size)))
 	}
 	f.explainMemory(full.ID, v.statusOf(full.ID).Memory)
 	v.adviseRelief(&f, full.ID)
@@ -69,9 +72,11 @@ func (f *Finding) explainMemory(id core.NodeID, m *core.MemoryStatus) {
 	if m == nil {
 		return
 	}
-	f.saw("%d MiB of %d MiB are in use", m.UsedBytes>>20, m.LimitBytes>>20)
+	f.saw("%s of %s are in use", humanize.IBytes(uint64(m.UsedBytes)),
+		humanize.IBytes(uint64(m.LimitBytes)))
 	if m.GapBytes >= 1<<20 {
-		f.saw("deleted and replaced rows have left %d MiB that are not freed yet", m.GapBytes>>20)
+		f.saw("deleted and replaced rows have left %s that are not freed yet",
+			humanize.IBytes(uint64(m.GapBytes)))
 	}
 	if m.LimitBy != "" {
 		f.saw("the limit is that of %s, less what other processes hold", m.LimitBy)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -85,14 +87,14 @@ func (v *View) ownSummary() string {
 	}
 	if v.isBlind() {
 		return fmt.Sprintf("%s, no leader among the nodes that can be asked: state unknown",
-			count(len(v.Voters), "voter"))
+			english.Plural(len(v.Voters), "voter", ""))
 	}
 	if len(v.Voters) == 0 {
 		return v.withoutMembers()
 	}
 	if v.RemoteLeader != nil {
 		return fmt.Sprintf("%s, led by node %d, which is unreachable from here",
-			count(len(v.Voters), "voter"), v.RemoteLeader.ID)
+			english.Plural(len(v.Voters), "voter", ""), v.RemoteLeader.ID)
 	}
 	text := v.describeVoters()
 	switch spare := v.Tolerance(); {
@@ -104,7 +106,7 @@ func (v *View) ownSummary() string {
 	case spare < 0:
 		text += ": nothing can be committed"
 	default:
-		text += ", tolerates " + count(spare, "failure")
+		text += ", tolerates " + english.Plural(spare, "failure", "")
 	}
 	learners, w := 0, v.withoutDeparted()
 	for _, r := range w.Replicas {
@@ -113,10 +115,10 @@ func (v *View) ownSummary() string {
 		}
 	}
 	if learners > 0 {
-		text += "; " + count(learners, "learner")
+		text += "; " + english.Plural(learners, "learner", "")
 	}
 	if len(w.gone) > 0 {
-		text += "; " + count(len(w.gone), "silent learner")
+		text += "; " + english.Plural(len(w.gone), "silent learner", "")
 	}
 	return text
 }
@@ -130,7 +132,7 @@ func (v *View) withoutMembers() string {
 		}
 		list = append(list, n.Endpoint)
 	}
-	return "no node answers at " + listed(list)
+	return "no node answers at " + english.WordSeries(quote.Each(list), "and")
 }
 
 // reachable returns words such as "only 1 of 3 voters is reachable".
@@ -139,9 +141,9 @@ func reachable(n, of int, what string) string {
 	case 0:
 		return "no " + what + " is reachable"
 	case 1:
-		return fmt.Sprintf("only 1 of %s is reachable", count(of, what))
+		return fmt.Sprintf("only 1 of %s is reachable", english.Plural(of, what, ""))
 	}
-	return fmt.Sprintf("only %d of %s are reachable", n, count(of, what))
+	return fmt.Sprintf("only %d of %s are reachable", n, english.Plural(of, what, ""))
 }
 
 // describeVoters says how many voters there are, and how many of them answer.
@@ -150,7 +152,7 @@ func (v *View) describeVoters() string {
 		return fmt.Sprintf("the voters are changing from %s to %s",
 			v.describeSet(v.Outgoing), v.describeSet(v.Voters))
 	}
-	text := count(len(v.Voters), "voter")
+	text := english.Plural(len(v.Voters), "voter", "")
 	if there, away := v.partition(v.Voters); len(away) > 0 {
 		if len(there) == 1 {
 			text += ", only 1 answers"
@@ -168,27 +170,15 @@ func (v *View) describeVoters() string {
 
 // describeSet lists a set of voters, and names those that do not answer.
 func (v *View) describeSet(h VoterSet) string {
-	text := commaList(ids(h))
+	text := strings.Join(quote.Each(ids(h)), ",")
 	if _, away := v.partition(h); len(away) > 0 {
-		text += fmt.Sprintf(" (no answer from %s)", commaList(ids(away)))
+		text += fmt.Sprintf(" (no answer from %s)", strings.Join(quote.Each(ids(away)), ","))
 	}
 	return text
 }
 
-// commaList formats ids as 1,2,3.
-func commaList(nodes []core.NodeID) string {
-	return strings.ReplaceAll(strings.Trim(fmt.Sprint(nodes), "[]"), " ", ",")
-}
-
 // isCutOff reports whether a member answers this client, but not its leader.
 func isCutOff(r *Replica) bool { return r.Group != nil && !r.Member.Alive }
-
-func count(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return fmt.Sprintf("%d %s", n, what)
-}
 
 var causeNobodyAnswers = declareCause(cause{
 	name: "nobody_answers", severity: Error, subject: subjectNodes,

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -154,7 +156,7 @@ func stepsBefore(all []ArchiveReach) []Step {
 	})); ahead != nil {
 		steps = append(steps, run("tidelock log replay DIR --on-machine NAME --to-end --save FILE").
 			as(actCopyData).saying("save from its survivor each machine that may be ahead of the archive "+
-			"(%s), and restore it from that file in the end", listed(ahead)))
+			"(%s), and restore it from that file in the end", english.WordSeries(quote.Each(ahead), "and")))
 	}
 	restore := all[0].withSource(run("tidelock restore")).as(actRestore).
 		saying("restore the archive in place of a recovery, with the node's flags: with --discover on " +

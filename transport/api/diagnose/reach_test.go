@@ -89,7 +89,7 @@ func TestClusterIsRestoredOnlyIfTheDefaultMachineLags(t *testing.T) {
 	const test = `^if no newer copy .*drop nothing.*: tidelock restore file:///b --plan\n`
 	for reach, want := range map[string]string{
 		ReachNoFurther: `then restore machine lags in .*: tidelock cluster why$`,
-		ReachFurther: `then stop all nodes\nthen save .*\(ahead, unsaved\).*--save FILE\n` +
+		ReachFurther: `then stop all nodes\nthen save .*\(ahead and unsaved\).*--save FILE\n` +
 			`then move .* start the nodes .*\n.*: tidelock restore file:///b$`,
 	} {
 		all[0].Reach = reach

@@ -12,7 +12,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -222,7 +225,7 @@ func refused(v *View) (list []Finding) {
 		if isPeerPort {
 			f.advise(askAtAll())
 		}
-		v.explainRefusal(&f, kind, listed(who))
+		v.explainRefusal(&f, kind, english.WordSeries(quote.Each(who), "and"))
 		if isPeerPort {
 			f.Text = peerPortHint + ": " + f.Text
 		}

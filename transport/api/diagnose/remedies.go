@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -307,15 +309,11 @@ func (l *Loss) text() string {
 
 // nodeNames formats ids as "node 1" or "nodes 1, 2 and 3".
 func nodeNames(nodes []core.NodeID) string {
-	switch last := len(nodes) - 1; last {
-	case -1:
+	if len(nodes) == 0 {
 		return ""
-	case 0:
-		return fmt.Sprint("node ", nodes[0])
-	default:
-		first := strings.ReplaceAll(commaList(nodes[:last]), ",", ", ")
-		return fmt.Sprintf("nodes %s and %d", first, nodes[last])
 	}
+	return english.PluralWord(len(nodes), "node ", "nodes ") +
+		english.WordSeries(quote.Each(nodes), "and")
 }
 
 // rewrite changes copies of the commands that ask the cluster, and makes the text again.

@@ -3,6 +3,8 @@ package diagnose
 import (
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 )
@@ -27,8 +29,8 @@ func fewReplicas(v *View) []Finding {
 			!v.isLed() || m.Leader == nil || g.IsMoving() || d.HasLost(g.Replicas) {
 			continue
 		}
-		f.add(g.Name, nil, "it has %s, on %s, and should have %d", count(len(g.Replicas), "replica"),
-			nodeNames(g.Replicas), g.Wanted)
+		f.add(g.Name, nil, "it has %s, on %s, and should have %d",
+			english.Plural(len(g.Replicas), "replica", ""), nodeNames(g.Replicas), g.Wanted)
 		least = min(least, g.Wanted)
 		isRecovered = isRecovered || g.Grows
 		if g.Wanted <= v.room() && len(grow) < maxAdvised {

@@ -3,6 +3,8 @@ package diagnose
 import (
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -19,7 +21,7 @@ func (v *View) forbiddenRequests(s core.ServiceStatus) *Finding {
 		return nil
 	}
 	f := finding(Warning, causeCallsForbidden, []*Replica{v.Leader}, "the service %s has %s that its "+
-		"configuration does not allow", s.Name, count(s.Forbidden, "held request"))
+		"configuration does not allow", s.Name, english.Plural(s.Forbidden, "held request", ""))
 	f.advise(look("tidelock calls list").saying("its column REASON says what is not allowed"),
 		do(actDecideCalls, "to send them, extend allow or headers in [service.%s] on all nodes, restart "+
 			"these one by one, and use calls retry; otherwise use calls drop", s.Name).stopping())

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -62,7 +64,7 @@ func services(v *View) (list []Finding) {
 		}
 		if s.Held > s.Forbidden {
 			f := finding(Warning, causeCallsHeld, leader, "the service %s has %s", s.Name,
-				count(s.Held-s.Forbidden, "held request"))
+				english.Plural(s.Held-s.Forbidden, "held request", ""))
 			f.advise(look("tidelock calls list").saying("see which the service may have executed"),
 				do(actDecideCalls, "for each, run tidelock calls retry, calls answer or calls drop"))
 			list = append(list, f)
@@ -93,7 +95,7 @@ func (v *View) missingService(s core.ServiceStatus) *Finding {
 	}
 	f := finding(Warning, causeServiceMissing, about, "the script calls the service %s, but the "+
 		"configuration of %s lacks it",
-		s.Name, count(len(about), "node"))
+		s.Name, english.Plural(len(about), "node", ""))
 	for _, r := range about {
 		f.saw("node %d sends no requests to it while it leads", r.ID)
 	}

@@ -3,6 +3,8 @@ package diagnose
 import (
 	"cmp"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -73,12 +75,12 @@ func cannotGrow(v *View) []Finding {
 	full := &Replica{ID: g.FullNode}
 	f := full.finding(Error, causeNoRoom, "the disk of node %d has no free capacity: writes that "+
 		"add data are refused; reads go on, and deletions while they can be written", full.ID)
-	f.saw("its snapshot and log have %d KiB, and the next snapshot needs as much again",
-		g.DiskBytes>>10)
+	f.saw("its snapshot and log have %s, and the next snapshot needs as much again",
+		humanize.IBytes(uint64(g.DiskBytes)))
 	d := v.statusOf(full.ID).Disk
 	if d != nil && !d.OutOfInodes {
-		f.saw("%d KiB of %d KiB are free; the reserve is %d KiB", d.FreeBytes>>10, d.SizeBytes>>10,
-			d.ReserveBytes>>10)
+		f.saw("%s of %s are free; the reserve is %s", humanize.IBytes(d.FreeBytes),
+			humanize.IBytes(d.SizeBytes), humanize.IBytes(d.ReserveBytes))
 	}
 	f.explainDisk(full.ID, d)
 	v.adviseRelief(&f, full.ID)
@@ -128,13 +130,14 @@ func (f *Finding) adviseToShrink(g *core.GroupStatus) {
 	c, step := "some keys are no longer needed", do(actFixScript, "delete them")
 	switch {
 	case g.EventBytes >= max(minNamedEvents, g.Size):
-		f.saw("events that the script has emitted take %d KiB, and its rows and timers %d KiB; "+
-			"deleting keys frees no events", g.EventBytes>>10, g.Size>>10)
+		f.saw("events that the script has emitted take %s, and its rows and timers %s; "+
+			"deleting keys frees no events", humanize.IBytes(uint64(g.EventBytes)),
+			humanize.IBytes(uint64(g.Size)))
 		c, step = "the older events are no longer needed", run("tidelock machine set %s --max-size "+
 			"SIZE", cmp.Or(g.Name, core.DefaultMachine)).saying("limit the size; events keep a quarter")
 	case g.KeptBytes >= max(minNamedKept, g.Size):
-		f.saw("results kept for idempotency keys and sessions take %d KiB; no deletion frees them",
-			g.KeptBytes>>10)
+		f.saw("results kept for idempotency keys and sessions take %s; no deletion frees them",
+			humanize.IBytes(uint64(g.KeptBytes)))
 		c, step = "the writes can wait", do(actWait, "wait: kept results expire after an hour")
 	}
 	if f.hasRoom() {

@@ -2,11 +2,12 @@ package diagnose
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -134,11 +135,8 @@ func lagging(v *View, r *Replica) *Finding {
 		return nil
 	}
 	entries, age, known := v.Lag(r)
-	f := r.finding(Error, causeLagging, "node %d lags: %d committed entries are not applied there",
-		r.ID, entries)
-	if entries == 1 {
-		f.Text = fmt.Sprintf("node %d lags: 1 committed entry is not applied there", r.ID)
-	}
+	f := r.finding(Error, causeLagging, "node %d lags: %s not applied there", r.ID,
+		english.Plural(int(entries), "committed entry is", "committed entries are"))
 	if known {
 		f.saw("its state is %v older than the newest", age.Round(time.Millisecond))
 	}
@@ -234,8 +232,8 @@ func changePending(v *View) []Finding {
 		"it completes, a write needs a majority of the old voters and one of the new")
 	for what, h := range v.voterSets() {
 		there, _ := v.partition(h)
-		f.saw("%d of the %s (%s) answer, and %d are needed", len(there), count(len(h), what), names(h),
-			h.Majority())
+		f.saw("%d of the %s (%s) answer, and %d are needed", len(there), english.Plural(len(h), what, ""),
+			names(h), h.Majority())
 	}
 	f.advise(look("tidelock cluster members"), askAgain("later"))
 	return []Finding{f}

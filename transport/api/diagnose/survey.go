@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 // surveyPause is the time before a second survey. It is long enough for most elections.
@@ -44,10 +45,8 @@ func (v *View) Survey(ctx context.Context, ask AskFunc) {
 	case slices.ContainsFunc(v.withMachines(v.ownFindings()), func(f Finding) bool {
 		return f.cause().isTransient
 	}):
-		select {
-		case <-time.After(surveyPause):
+		if sleep.For(ctx, surveyPause) == nil {
 			v.surveyAt(at[0], ask)
-		case <-ctx.Done():
 		}
 	}
 	v.askRelief(at[0], ask)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -33,7 +35,7 @@ func orNoInodes(d *core.DiskStatus, usual string) string {
 // sawFree adds the free space of a disk, if it is known and matters.
 func (f *Finding) sawFree(d *core.DiskStatus) {
 	if d != nil && d.SizeBytes > 0 && !d.OutOfInodes {
-		f.saw("%d MiB of %d MiB are free", d.FreeBytes>>20, d.SizeBytes>>20)
+		f.saw("%s of %s are free", humanize.IBytes(d.FreeBytes), humanize.IBytes(d.SizeBytes))
 	}
 }
 
@@ -61,18 +63,18 @@ func (f *Finding) explainDisk(id core.NodeID, d *core.DiskStatus) {
 	}
 	if !d.OutOfInodes && (!isLowOnInodes(d) || isLowOnBytes(d)) {
 		f.saw("the space is taken by %s", takers(u, d.SizeBytes-min(d.FreeBytes, d.SizeBytes),
-			func(t core.FileTotal) uint64 { return t.Bytes }, inUnits))
+			func(t core.FileTotal) uint64 { return t.Bytes }, humanize.IBytes))
 		for _, m := range u.Machines {
 			if m.SnapshotBytes+m.LogBytes >= d.SizeBytes/machineShare {
 				f.saw("machine %s has a snapshot of %s there, and %s in the log after it", m.Name,
-					inUnits(m.SnapshotBytes), inUnits(m.LogBytes))
+					humanize.IBytes(m.SnapshotBytes), humanize.IBytes(m.LogBytes))
 			}
 		}
 	}
 	f.adviseOnAside(id, u)
 	if !d.OutOfInodes && u.ReusableBytes >= max(minReusable, u.Log.Bytes/4) {
 		f.saw("%s of the log are free pages, which a restart of the node returns if the disk has "+
-			"space for a copy of the others", inUnits(u.ReusableBytes))
+			"space for a copy of the others", humanize.IBytes(u.ReusableBytes))
 	}
 }
 
@@ -107,13 +109,6 @@ func takers(
 		}
 	}
 	return strings.Join(parts, ", ")
-}
-
-func inUnits(bytes uint64) string {
-	if bytes < 1<<20 {
-		return fmt.Sprint((bytes+1<<10-1)>>10, " KiB")
-	}
-	return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
 }
 
 // adviseOnAside adds the remedy of removing what is set aside on a node, if anything is.
@@ -171,7 +166,7 @@ func (v *View) notes(findings []Finding) (list []Note) {
 		var f Finding
 		f.adviseOnAside(r.ID, d.Usage)
 		list = append(list, Note{r.ID, quote.Sprintf("node %d keeps %s in files that were set aside",
-			r.ID, inUnits(d.Usage.SetAside.Bytes)), f.Next, f.Remedies})
+			r.ID, humanize.IBytes(d.Usage.SetAside.Bytes)), f.Next, f.Remedies})
 	}
 	return append(list, v.formerNotes()...)
 }

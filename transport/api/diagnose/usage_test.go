@@ -24,8 +24,8 @@ func TestWhatTakesTheDiskIsNamedBeforeDataIsDeleted(t *testing.T) {
 		want []string // in this order
 	}{
 		{core.DiskStatus{FreeBytes: 4 << 20}, []string{
-			"taken by files that were set aside (30.0 MiB), snapshots (18.0 MiB), other programs " +
-				"(8.0 MiB), the log (4.0 MiB)", "machine bulk has a snapshot of 18.0 MiB there, and 2 KiB",
+			"taken by files that were set aside (30 MiB), snapshots (18 MiB), other programs " +
+				"(8.0 MiB), the log (4.0 MiB)", "machine bulk has a snapshot of 18 MiB there, and 2.0 KiB",
 			command, "df -h", "delete them",
 		}},
 		{core.DiskStatus{Inodes: 100, OutOfInodes: true}, []string{

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -152,7 +154,7 @@ func (v *View) mixedFleet(fleet []scripted, age time.Duration) Finding {
 		f.saw("%s runs on %s", s.label(), machineNames(running[s]))
 	}
 	if n := len(scripts) - maxNamed; n > 0 {
-		f.saw("and %s", count(n, "more version"))
+		f.saw("and %s", english.Plural(n, "more version", ""))
 	}
 	for _, m := range fleet {
 		if m.script != newest {

@@ -3,12 +3,12 @@ package diagnose
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // View combines the status of all nodes. It covers the default group, and after Survey the
@@ -235,15 +235,9 @@ func (v *View) Lag(r *Replica) (entries core.Index, age time.Duration, known boo
 // names is nodeNames for replicas.
 func names(list []*Replica) string { return nodeNames(ids(list)) }
 
-// listed joins words by commas, for a text that is shown.
-func listed(words []string) string { return quote.Terminal(strings.Join(words, ", ")) }
-
 // lack returns "node 1 lacks" or "nodes 1 and 2 lack".
 func lack(list []*Replica) string {
-	if len(list) == 1 {
-		return names(list) + " lacks"
-	}
-	return names(list) + " lack"
+	return names(list) + " " + english.PluralWord(len(list), "lacks", "lack")
 }
 
 // statusOf returns the status of a whole node, also in the view of a machine. It is empty if the

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -78,8 +80,8 @@ func unlimitedVisitors(v *View) []Finding {
 		}
 		g, room := m.Leader.Group, v.leastRoom(m)
 		if size := g.Size + g.EventBytes; g.MaxSize == 0 && size >= room/visitorShare {
-			f.add(name, nil, "it has %d MiB, and the memory or the disk of one of its nodes has %d MiB",
-				size>>20, room>>20)
+			f.add(name, nil, "it has %s, and the memory or the disk of one of its nodes has %s",
+				humanize.IBytes(uint64(size)), humanize.IBytes(uint64(room)))
 		}
 	}
 	check(core.DefaultMachine, v)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -86,12 +88,7 @@ func shareCertificate() Step {
 		"addresses of another cluster out of --discover or DNS")
 }
 
-func waitCount(n int) string {
-	if n == 1 {
-		return "1 node waits"
-	}
-	return fmt.Sprint(n, " nodes wait")
-}
+func waitCount(n int) string { return english.Plural(n, "node waits", "nodes wait") }
 
 // waitsFor reports whether a node waits for a reason, such as core.WaitsForLeader.
 func (v *View) waitsFor(cause string) bool {
@@ -188,7 +185,7 @@ func (v *View) adviseOnAllEmpty(f *Finding) {
 	}
 	if waiting < foundingVoters {
 		steps = append(steps, do(actStartNew, "start the same tidelock node command on %s",
-			count(foundingVoters-waiting, "more host")))
+			english.Plural(foundingVoters-waiting, "more host", "")))
 	}
 	f.adviseIf(when(ifChosen, nil, "the data are lost, and there is a backup"),
 		do(actRestore, "run tidelock restore with it in place of init: on any one host, with the "+
@@ -301,7 +298,7 @@ func forming(v *View) []Finding {
 		f.advise(seeOthers())
 	case lack > 0:
 		f.advise(do(actStartNew, "start the same tidelock node command on %s",
-			count(lack, "more host")))
+			english.Plural(lack, "more host", "")))
 	default:
 		f.advise(askAgain("in 15 s, when the other nodes have joined and caught up"))
 	}

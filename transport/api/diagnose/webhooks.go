@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -45,7 +47,7 @@ func missingWebhooks(v *View) (list []Finding) {
 			continue
 		}
 		f := finding(Warning, causeWebhookMissing, about, "the script receives the webhook %s, but the "+
-			"configuration of %s lacks it", name, count(len(about), "node"))
+			"configuration of %s lacks it", name, english.Plural(len(about), "node", ""))
 		for _, r := range about {
 			f.saw("node %d refuses its deliveries with the status 503", r.ID)
 		}

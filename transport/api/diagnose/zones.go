@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
@@ -131,7 +133,8 @@ func neededZones(v *View) []Finding {
 	}
 	f.advise(v.spreadSteps(crowd)...)
 	if len(v.presentZones()) < minZones {
-		f.saw("the members remember voters in the zones %s", listed(v.spannedZones()))
+		f.saw("the members remember voters in the zones %s",
+			english.WordSeries(quote.Each(v.spannedZones()), "and"))
 		f.adviseIf(when(ifChosen, nil, "the cluster need not outlive a zone"), do(actReconfigure,
 			"restart the nodes one at a time, with the same settings, so that they forget those zones").
 			at(ids(v.answeringMembers())...))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -167,7 +168,7 @@ func (g *Gateway) runMachine(name string, m *machine, wrap func(core.Service) co
 	isGone := m.pollOnDemand(p)
 	g.machines.forget(name, m)
 	if isGone {
-		sleep(g.machines.ctx, goneTime)
+		_ = sleep.For(g.machines.ctx, goneTime)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -91,12 +92,7 @@ func (p *poller) isOverdue(n *polled) bool {
 // watch polls the nodes until ctx ends or the history changes.
 func (p *poller) watch(ctx context.Context) {
 	defer p.asking.Wait()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pollPause):
-		}
+	for sleep.For(ctx, pollPause) == nil {
 		if !p.poll(ctx, true) || p.publish().isReplaced {
 			close(p.restored)
 			return

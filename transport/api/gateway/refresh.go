@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -111,7 +112,7 @@ func (m *machine) pollOnDemand(p *poller) (isGone bool) {
 // looked up again.
 func (m *machine) refresh(p *poller) bool {
 	last := m.round.Load()
-	sleep(m.ctx, refreshPause-time.Since(last.began))
+	_ = sleep.For(m.ctx, refreshPause-time.Since(last.began))
 	followsLast := time.Since(last.began) < 2*viewAge && !m.isInDoubt(last)
 	next := m.newRound()
 	if !p.poll(m.ctx, followsLast) {
@@ -177,13 +178,5 @@ func (p *poller) await(isEnough func(*view) bool) (v *view, missing error) {
 		case <-late:
 			return p.publish(), nil
 		}
-	}
-}
-
-// sleep waits for d, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }

@@ -16,7 +16,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
-	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 )
 
@@ -145,7 +144,10 @@ type accountedConn struct {
 func (c accountedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if c.account.pause.Load() > 0 && err == nil {
-		pace.Sleep(c.account.closed, time.Duration(c.account.pause.Swap(0)))
+		select {
+		case <-time.After(time.Duration(c.account.pause.Swap(0))):
+		case <-c.account.closed:
+		}
 	}
 	return n, err
 }

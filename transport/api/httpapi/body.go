@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api"
-	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 )
 
 // firstBytes is the first size of the buffer for a body, unless the body is known to be shorter.
@@ -93,7 +93,7 @@ func (x *exchange) discardBody() {
 	}
 	_ = x.control.Flush()
 	pause := x.server.pacer.Pause(int(min(max(x.request.ContentLength, 0), api.MaxBodyBytes)))
-	pace.Sleep(x.request.Context().Done(), min(pause, api.StallTime))
+	_ = sleep.For(x.request.Context(), min(pause, api.StallTime))
 	if pause > api.StallTime {
 		return // more is refused than can be read
 	}

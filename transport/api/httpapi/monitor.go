@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -109,10 +110,7 @@ func (x *exchange) profileProcessors(body *bytes.Buffer) error {
 		return fmt.Errorf("%w: %w", core.ErrBusy, err)
 	}
 	defer pprof.StopCPUProfile()
-	select {
-	case <-time.After(time.Duration(seconds) * time.Second):
-	case <-x.request.Context().Done():
-	}
+	_ = sleep.For(x.request.Context(), time.Duration(seconds)*time.Second)
 	return nil
 }
 

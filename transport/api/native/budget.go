@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api"
-	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 )
 
 const (
@@ -126,7 +126,7 @@ func (c *conn) rest() {
 	c.mu.Unlock()
 	c.refused = 0
 	if isAlone {
-		pace.Sleep(c.server.life.Done(), pause)
+		_ = sleep.For(c.server.life, pause)
 	}
 }
 
@@ -197,10 +197,8 @@ func (s *Server) dropSlowClients() {
 			refusals = now
 			s.dropSlowest()
 		}
-		select {
-		case <-s.life.Done():
+		if sleep.For(s.life, dropPause) != nil {
 			return
-		case <-time.After(dropPause):
 		}
 	}
 }

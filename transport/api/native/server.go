@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/internal/keepalive"
@@ -142,10 +143,8 @@ func (s *Server) accept() {
 			continue
 		}
 		pause = min(max(2*pause, firstPause), lastPause) // such as out of file descriptors
-		select {
-		case <-s.life.Done():
+		if sleep.For(s.life, pause) != nil {
 			return
-		case <-time.After(pause):
 		}
 		if now := time.Now(); now.Sub(lastLogged) >= acceptPeriod {
 			lastLogged = now

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
-	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 )
 
 // conn is the connection of a client. Unless it is noted, only the goroutine of serve uses a field.
@@ -161,7 +161,7 @@ func (c *conn) refuse(why error) error {
 	c.tx.hasFailed = c.tx.hasFailed || c.tx.isOpen || c.in.wasWatch
 	c.endCommand()
 	if pause := c.server.pacer.Pause(size); pause > 0 && errors.Is(why, core.ErrBusy) && c.flush() {
-		pace.Sleep(c.server.draining.Done(), pause)
+		_ = sleep.For(c.server.draining, pause)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -209,9 +210,7 @@ func (h *hub) follow(ctx context.Context, f *feed, from api.Place) {
 			}
 		}
 		h.mu.Unlock()
-		select {
-		case <-time.After(stallPause):
-		case <-ctx.Done():
+		if sleep.For(ctx, stallPause) != nil {
 			return
 		}
 	}

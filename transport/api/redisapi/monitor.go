@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 const (
@@ -48,12 +49,7 @@ func (c *conn) monitor([]string) error {
 
 // checkMonitor closes the connection when its user loses the right to monitor.
 func (c *conn) checkMonitor(ctx context.Context) {
-	for {
-		select {
-		case <-time.After(monitorCheck):
-		case <-ctx.Done():
-			return
-		}
+	for sleep.For(ctx, monitorCheck) == nil {
 		err := c.guarded(c.login.Load(), auditor, func() error { return nil })
 		if core.IsDenied(err) && ctx.Err() == nil {
 			c.out.close(0)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -49,10 +50,7 @@ func (s *Server) serveNamed(host core.Service) {
 	s.running.Go(func() { // ends with Drain
 		for s.draining.Err() == nil {
 			s.named.look()
-			select {
-			case <-time.After(lookPause):
-			case <-s.draining.Done():
-			}
+			_ = sleep.For(s.draining, lookPause)
 		}
 	})
 }

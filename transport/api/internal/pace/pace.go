@@ -32,14 +32,3 @@ func (p *Pacer) Pause(bytes int) time.Duration {
 	p.next = now.Add(pause)
 	return max(pause, 0)
 }
-
-// Sleep waits for d, or until done is closed.
-func Sleep(done <-chan struct{}, d time.Duration) {
-	if d <= 0 {
-		return
-	}
-	select {
-	case <-time.After(d):
-	case <-done:
-	}
-}

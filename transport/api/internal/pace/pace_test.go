@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 func TestPausesKeepToTheRate(t *testing.T) {
@@ -16,7 +18,7 @@ func TestPausesKeepToTheRate(t *testing.T) {
 					t.Errorf("refusal %d: got %v, want %v", i, got, want)
 				}
 			}
-			Sleep(nil, longest+time.Second)
+			_ = sleep.For(t.Context(), longest+time.Second)
 		}
 	})
 }
