@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
 
@@ -54,7 +54,7 @@ type noLeaderError struct{ refusal error }
 func (e noLeaderError) Unwrap() []error { return []error{ErrNoLeader, e.refusal} }
 
 func (e noLeaderError) Error() string {
-	if reason, ok := strings.CutPrefix(e.refusal.Error(), new(core.NotLeaderError).Error()); ok {
+	if reason, ok := wire.CutNotLeader(e.refusal.Error()); ok {
 		return "no leader is known" + reason
 	}
 	return "no leader: " + e.refusal.Error()

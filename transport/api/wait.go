@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -103,9 +101,8 @@ func Waits(f *core.Failure) (limitMS int64, ok bool) {
 	if f.Code != reserved.Wait {
 		return 0, false
 	}
-	var w waiter
-	w.note(f.Message, 0)
-	return w.ms, true
+	limitMS, _ = parseCondition(f.Message)
+	return limitMS, true
 }
 
 // UnlessCannotWait returns the error of a command in the form of MayWait, or the failure no_wait if
@@ -321,9 +318,8 @@ func (w *waiter) polled(reply core.Reply, err error) (core.Reply, bool, error) {
 
 // note records the condition of a wait, as of an index.
 func (w *waiter) note(condition string, index core.Index) {
-	ms, marks, _ := strings.Cut(condition, " ")
-	w.ms, _ = strconv.ParseInt(ms, 10, 64)
-	w.marks, w.since = marks, index
+	w.ms, w.marks = parseCondition(condition)
+	w.since = index
 }
 
 func needsEntry(reply core.Reply) bool {

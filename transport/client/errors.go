@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/trouble"
@@ -73,11 +72,6 @@ type withReason struct {
 
 func (e withReason) Error() string { return e.refusal.Error() + ": " + e.reason }
 func (e withReason) Unwrap() error { return e.refusal }
-
-// reasonIn returns the reason in the message of a refusal that names no leader.
-func reasonIn(message string) string {
-	return strings.Trim(strings.Replace(message, new(core.NotLeaderError).Error(), "", 1), ": ")
-}
 
 // UnknownOutcome is the error of a command that was sent and not answered: it may have been carried
 // out, or still be. It is a core.ErrUnknownOutcome.

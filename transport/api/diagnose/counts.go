@@ -3,7 +3,6 @@ package diagnose
 import (
 	"maps"
 	"slices"
-	"strings"
 )
 
 // Count is the number of findings with one cause and one severity.
@@ -25,7 +24,7 @@ func Counts(findings []Finding, err error) (list []Count) {
 	for _, name := range slices.Sorted(maps.Keys(causeTable)) {
 		for _, severity := range []string{Error, Warning} {
 			n := found[[2]string{name, severity}]
-			if n > 0 || strings.Contains(causeTable[name].severity, severity) {
+			if s := causeTable[name].severity; n > 0 || s == severity || s == errorOrWarning {
 				list = append(list, Count{name, severity, n})
 			}
 		}

@@ -164,9 +164,10 @@ func (v *View) FitToDiscovery(f *Finding) {
 	for _, r := range remedies {
 		r.Steps = slices.Clone(r.Steps)
 		for i, s := range r.Steps {
-			if v.discovers(cmp.Or(s.Nodes...)) {
+			if !s.isFitted && v.discovers(cmp.Or(s.Nodes...)) {
 				r.Steps[i] = v.fitStep(s)
 			}
+			r.Steps[i].isFitted = true
 		}
 		f.Advise(r)
 	}
@@ -190,8 +191,10 @@ func (v *View) fitStep(s Step) Step {
 		s.Command = slices.Clone(s.Command)
 		s.Command[slices.Index(s.Command, "DIR")] = v.dirOf(id)
 		s.Fill = slices.DeleteFunc(slices.Clone(s.Fill), func(w string) bool { return w == "DIR" })
-	case !strings.Contains(s.Text, dirHint):
-		s.Text = strings.TrimPrefix(s.Text+", "+dirHint, ", ")
+	case s.Text == "":
+		s.Text = dirHint
+	default:
+		s.Text += ", " + dirHint
 	}
 	return s
 }
@@ -200,8 +203,7 @@ func (v *View) fitStep(s Step) Step {
 // certificate, and accept peers without one only on loopback or with --insecure.
 func (v *View) fitTLS(s Step) Step {
 	if slices.Contains(s.Fill, "CERT") {
-		s.Text = strings.TrimSuffix(s.Text, ", but with") + ", with the certificate that all nodes " +
-			"share (tidelock certs node --shared)"
+		s.Text += ", with the certificate that all nodes share (tidelock certs node --shared)"
 	}
 	needsInsecure := slices.ContainsFunc(s.Nodes, func(id core.NodeID) bool {
 		r := v.find(id)

@@ -62,12 +62,12 @@ func TestOnlyReplicaLeavesAnUnrepairableStoreByABackup(t *testing.T) {
 	v.machines = []*machine{{group: &directory.Group{Name: "shop", Replicas: []core.NodeID{2}}}}
 	remedies := damagedFiles(v, v.find(2)).Remedies
 	for _, r := range remedies {
-		_, first, _ := strings.Cut(strings.Join(r.lines(), "\n"), "snapshot save ")
+		_, first, _ := strings.Cut(strings.Join(r.Lines(), "\n"), "snapshot save ")
 		if !strings.HasPrefix(first, "shop-from-node-2.snap --on-machine shop --from 2") {
-			t.Errorf("got %q, want first the backup that writes no entry", r.lines())
+			t.Errorf("got %q, want first the backup that writes no entry", r.Lines())
 		}
 	}
-	rest := strings.Join(remedies[0].lines(), "\n")
+	rest := strings.Join(remedies[0].Lines(), "\n")
 	if strings.Contains(rest, "--all") {
 		t.Errorf("got %s, want no backup that writes an entry", rest)
 	}

@@ -41,7 +41,7 @@ func gateOf(t *testing.T, v *View, cause string) string {
 			if at != len(r.Steps)-2 {
 				t.Errorf("got %+v, want the gate before the stop", r.Steps)
 			}
-			return r.Steps[at].line(nil)
+			return r.Steps[at].line("", "")
 		}
 	}
 	return ""

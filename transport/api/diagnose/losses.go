@@ -166,7 +166,7 @@ func (a adviser) adviseToRemove(id core.NodeID) {
 	})
 	remove := run("tidelock cluster remove %d --force", id) // released programs expect one step
 	if len(gone) > 0 {
-		r.LosesAll, remove = gone, remove.saying("%s; then run", v.checkBackup().line(nil))
+		r.LosesAll, remove = gone, remove.saying("%s; then run", v.checkBackup().line("", ""))
 	}
 	r.Steps = []Step{remove}
 	a.finding.Advise(r)

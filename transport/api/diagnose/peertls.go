@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -80,8 +81,11 @@ func tlsMismatch(v *View) []Finding {
 	} else {
 		f = finding(Error, causeTLSMismatch, plain, "there is no TLS on %s, and the others require it",
 			names(plain))
-		f.advise(do(actReconfigure, "restart %s as before, but with", names(plain)).at(f.Nodes...).
-			with(tlsFlags))
+		restart := do(actReconfigure, "restart %s as before", names(plain)).at(f.Nodes...)
+		if !v.discovers(cmp.Or(f.Nodes...)) { // else fitTLS continues the sentence
+			restart.Text += ", but with"
+		}
+		f.advise(restart.with(tlsFlags))
 	}
 	f.saw("with TLS: %s; without: %s", names(strict), names(plain))
 	for _, o := range links {

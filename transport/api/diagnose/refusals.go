@@ -37,7 +37,6 @@ const (
 // outcome classifies the error of a node.
 func (n *Node) outcome() outcome {
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](n.Err)
-	op, _ := errors.AsType[*net.OpError](n.Err)
 	switch {
 	case n.Status != nil:
 		return gotStatus
@@ -48,7 +47,7 @@ func (n *Node) outcome() outcome {
 	case isInvalid, wraps[*tls.CertificateVerificationError](n.Err),
 		wraps[x509.UnknownAuthorityError](n.Err), wraps[x509.HostnameError](n.Err):
 		return gotStranger
-	case op != nil && op.Op == "remote error":
+	case isAlert(n.Err):
 		return gotAlert
 	case errors.Is(n.Err, trouble.ErrNoTLS), errors.Is(n.Err, trouble.ErrNeedsTLS):
 		return gotOtherTLS

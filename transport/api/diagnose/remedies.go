@@ -54,7 +54,9 @@ type Step struct {
 	Fill    []string      `json:"fill,omitempty"`    // placeholders in Command and Flags
 	File    string        `json:"file,omitempty"`    // to change, on the host of the node
 
-	stops bool // see stopping
+	stops         bool // see stopping
+	isFitted      bool // FitToDiscovery has seen it, here or at a witness
+	endsInCommand bool // Text ends with a command line, to which flags can be added
 }
 
 // The acts that have a command.
@@ -251,13 +253,13 @@ func (r Remedy) Lines() (list []string) {
 		list, lead = []string{"this gives up " + r.Loses.text() + ":"}, "  "
 	}
 	for i, s := range r.Steps {
-		var before []string
+		intro, sep := "", ""
 		if i == 0 && r.If != nil && r.Loses == nil {
-			before = append(before, "if "+r.If.Text)
+			intro, sep = "if "+r.If.Text, ", "
 		} else if i > 0 {
-			before = append(before, "then")
+			intro, sep = "then", " "
 		}
-		list = append(list, lead+s.line(before))
+		list = append(list, lead+s.line(intro, sep))
 	}
 	return list
 }
@@ -268,8 +270,9 @@ func (r Remedy) losesOnlyRecentWrites() bool {
 	return isAfterLoss && r.Loses != nil && slices.Equal(r.Loses.Nodes, r.If.Nodes)
 }
 
-// line returns the text of a step after some introductory phrases.
-func (s Step) line(before []string) string {
+// line returns the text of a step after an introduction, which sep parts from further words.
+func (s Step) line(text, sep string) string {
+	var before []string
 	if s.Act == actPlan && len(s.Nodes) > 1 {
 		before = append(before, "on the host of one of "+nodeNames(s.Nodes))
 	} else if s.Command != nil && s.Nodes != nil {
@@ -278,7 +281,9 @@ func (s Step) line(before []string) string {
 	if s.Text != "" {
 		before = append(before, s.Text)
 	}
-	text := strings.Replace(strings.Join(before, ", "), "then, ", "then ", 1)
+	if before != nil {
+		text += sep + strings.Join(before, ", ")
+	}
 	var quoted []string
 	for _, word := range slices.Concat(asTyped(s.Command), s.Flags) {
 		quoted = append(quoted, quote.Shell(word))

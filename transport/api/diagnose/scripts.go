@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
 // hashPrefix precedes the hash in core.GroupStatus.Machine.
@@ -21,17 +22,9 @@ type ScriptID struct {
 
 // ParseScriptID reads a core.GroupStatus.Machine such as "kv v4 sha256:543df98c1803", which nodes
 // of all versions report. Any other text gives the zero value.
-func ParseScriptID(text string) ScriptID {
-	at := strings.LastIndex(text, " v")
-	if at < 0 {
-		return ScriptID{}
-	}
-	number, hash, _ := strings.Cut(text[at+len(" v"):], " "+hashPrefix)
-	version, err := strconv.Atoi(number)
-	if err != nil || hash == "" {
-		return ScriptID{}
-	}
-	return ScriptID{text[:at], version, hash}
+func ParseScriptID(text string) (s ScriptID) {
+	s.Name, s.Version, s.Hash = wire.ParseScript(text)
+	return s
 }
 
 func (s ScriptID) compare(o ScriptID) int {

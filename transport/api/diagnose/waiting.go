@@ -8,6 +8,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
 // foundingVoters is the number of voters from which on a cluster with discovery serves.
@@ -37,7 +38,7 @@ func waitingNodes(v *View) []Finding {
 	}
 	v.describeSurvey(&f)
 	switch {
-	case slices.ContainsFunc(v.seen(), hasOtherCertificate):
+	case slices.ContainsFunc(v.seen(), wire.HasFailedTLS):
 		f.advise(shareCertificate())
 	case v.waitsFor(core.WaitsForData):
 		v.adviseOnNewData(&f)
@@ -64,7 +65,7 @@ func (v *View) onlySeen() []Finding {
 		if s.State == core.DiscoveryWaiting {
 			f.saw("a node without data advertises %s, and does not answer here at %s", s.Addr, s.API)
 			hasWaiting = true
-		} else if hasOtherCertificate(s) {
+		} else if wire.HasFailedTLS(s) {
 			f.saw("discovery gets no answer from %s: %s", s.Address, s.Error)
 			hasStranger = true
 		}

@@ -24,7 +24,19 @@ func (v *View) Consult(ask func(endpoint string) (Overview, error)) {
 	for _, r := range at[:min(len(at), maxWitnesses)] {
 		if s, err := ask(r.Node.Endpoint); err == nil && s.Leader != 0 {
 			v.witness, v.witnessAt = &s, r.Node.Endpoint
+			markFitted(s.Findings)
 			return
+		}
+	}
+}
+
+// markFitted sets Step.isFitted in the findings of a witness, whose JSON lacks it.
+func markFitted(findings []Finding) {
+	for _, f := range findings {
+		for _, r := range f.Remedies {
+			for i := range r.Steps {
+				r.Steps[i].isFitted = true
+			}
 		}
 	}
 }

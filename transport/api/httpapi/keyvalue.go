@@ -123,7 +123,7 @@ func (x *exchange) readShort(a *byname.Argument, all []byname.Argument) error {
 // shortOperation describes the arguments and answers of a short route in OpenAPI. It returns nil if
 // the machine has none of its functions.
 func shortOperation(d core.Description, method, path string) object {
-	var summaries []string
+	var summaries, names []string
 	var parameters, bodies, results []object
 	for _, form := range formsOf(method, path) {
 		f, ok := d.Find(form.name, form.kind == core.RequestQuery)
@@ -133,13 +133,10 @@ func shortOperation(d core.Description, method, path string) object {
 		f.Name, f.Parameters = form.name, form.parameters
 		f.Annotations = slices.Clone(f.Annotations[:min(len(f.Annotations), len(f.Parameters))])
 		summaries, results = append(summaries, f.Signature()), append(results, resultSchema(f))
-		body := argumentsSchema(f)
-		if properties, ok := body["properties"].(object); ok && properties["ttl_ms"] != nil {
-			properties["ttl"] = object{"type": "string", "description": "ttl_ms as a duration: 30s"}
-		}
-		bodies = append(bodies, body)
+		bodies = append(bodies, argumentsSchema(f, true))
 		for i, name := range f.Parameters {
-			if !slices.ContainsFunc(parameters, func(p object) bool { return p["name"] == name }) {
+			if !slices.Contains(names, name) {
+				names = append(names, name)
 				p := object{"name": name, "in": "query", "schema": object{"type": "string"}}
 				parameters = append(parameters, withDescription(p, f.Annotation(i).Doc))
 			}

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
@@ -15,7 +16,7 @@ func pathOf(f core.Function, checksTypes bool) object {
 	if f.IsQuery {
 		post = operationOf("query_", f) // a command may have the same name
 	}
-	post["requestBody"] = object{"content": inJSON(argumentsSchema(f))}
+	post["requestBody"] = object{"content": inJSON(argumentsSchema(f, false))}
 	post["x-parameters"] = append([]string{}, f.Parameters...) // properties have no order
 	post["x-variadic"] = f.IsVariadic || f.Parameters == nil
 	if !f.IsQuery {
@@ -67,8 +68,9 @@ func answerSchema(value object) object {
 }
 
 // argumentsSchema returns the schema of the body of a call. If all parameters have types, it leaves
-// out the form of an array, so that generators make a plain structure of it.
-func argumentsSchema(f core.Function) object {
+// out the form of an array, so that generators make a plain structure of it. A short route also
+// takes ttl for ttl_ms.
+func argumentsSchema(f core.Function, isShort bool) object {
 	isFixed := f.Parameters != nil && !f.IsVariadic
 	properties, required, isTyped := object{}, []string{}, isFixed
 	for i, name := range f.Parameters {
@@ -83,6 +85,9 @@ func argumentsSchema(f core.Function) object {
 		named["required"] = required
 	}
 	if isTyped {
+		if isShort && slices.Contains(f.Parameters, "ttl_ms") {
+			properties["ttl"] = object{"type": "string", "description": "ttl_ms as a duration: 30s"}
+		}
 		return named
 	}
 	list := object{"type": "array", "items": object{}}

@@ -3,12 +3,10 @@ package httpapi
 import (
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/session"
-	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -130,10 +128,4 @@ func (r *result) appendFailure(dst []byte, l *line) []byte {
 		}
 	}
 	return appendText(appendError(dst, err), "outcome", r.outcome(l))
-}
-
-// isWithdrawal reports whether an error is what a machine answers to reserved.Withdraw.
-func isWithdrawal(err error) bool {
-	f := failureOf(err)
-	return f != nil && f.Code == "unknown_command" && strings.Contains(f.Message, reserved.Withdraw)
 }

@@ -204,6 +204,9 @@ func (d *desk) runErrands(s *clientSession, renews bool) {
 	}
 	numbers := map[string][]int64{leaveTicket: d.takeSpent()}
 	h.mu.Unlock()
+	if len(errands) == 0 && len(numbers[leaveTicket]) == 0 && !renews {
+		return
+	}
 	fields := map[string]any{"renew": renews}
 	for _, e := range errands {
 		numbers[e.op] = append(numbers[e.op], e.number)
@@ -212,9 +215,6 @@ func (d *desk) runErrands(s *clientSession, renews bool) {
 		if len(list) > 0 {
 			fields[op] = anys(list)
 		}
-	}
-	if len(fields) == 1 && !renews {
-		return
 	}
 	answers, index, err := d.carryOut(s, fields)
 	next := map[string]int{stopTicket: len(numbers[claimTicket])}

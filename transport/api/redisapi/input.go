@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/tidwall/redcon"
@@ -116,7 +115,7 @@ func (in *input) parse() (isComplete bool, err error) {
 	}()
 	isComplete, in.args, _, in.rest, err = redcon.ReadNextCommand(in.rest, in.args)
 	if err != nil {
-		err = protocolError(strings.TrimPrefix(err.Error(), "Protocol error: "))
+		err = asProtocolError(err)
 	}
 	return isComplete, err
 }

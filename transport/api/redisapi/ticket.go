@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -78,6 +79,14 @@ func (c *conn) runBlocking(one *call) error {
 	}
 }
 
+// eventPage is the result of reserved.Events.
+type eventPage struct {
+	Events []struct {
+		Value any `msgpack:"value"`
+	} `msgpack:"events"`
+	Next []int64 `msgpack:"next"` // the index and the number of the next event
+}
+
 // followRollback adapts a call that was refused to the script that runs now, or returns the refusal
 // if that is the same. If the rollback could not return what it had served to a dropped ticket, it
 // has emitted the name of that and the arguments that read it.
@@ -95,25 +104,25 @@ func (c *conn) followRollback(one *call, refusal error, dropped *ticket, topic s
 		return nil
 	}
 	name := fmt.Sprint(dropped.desk.holder, ":", dropped.number)
-	for at := []any{int64(f.installed), int64(0)}; len(at) == 2 && at[0] == int64(f.installed); {
+	for at := []int64{int64(f.installed), 0}; len(at) == 2 && at[0] == int64(f.installed); {
 		data, _ := value.FromAny(nil, []any{reserved.Events, topic, at[0], nil, at[1]}) // they are valid
 		reply, err := c.session.query(data)
 		if err != nil {
 			return err
 		}
-		answer, _ := value.ToAny(reply.Result.Value)
-		page, _ := answer.(map[string]any)
-		events, _ := page["events"].([]any)
-		for _, e := range events {
-			fields, _ := e.(map[string]any)
-			if call, _ := fields["value"].([]any); len(call) > 1 && call[0] == name {
+		page, err := govalue.Decode[eventPage](reply.Result.Value)
+		if err != nil {
+			return err
+		}
+		for _, e := range page.Events {
+			if call, _ := e.Value.([]any); len(call) > 1 && call[0] == name {
 				call[0] = one.Name
 				one.data, err = value.FromAny(nil, call)
 				return err
 			}
 		}
-		at, _ = page["next"].([]any)
-		if len(events) == 0 {
+		at = page.Next
+		if len(page.Events) == 0 {
 			break
 		}
 	}

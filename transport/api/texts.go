@@ -2,10 +2,15 @@ package api
 
 import (
 	"regexp"
+	"strconv"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
+
+// This file reads the replicated messages that only this package needs. Old logs must replay to the
+// same bytes, so those cannot get a code or a field.
 
 // rewordings replace unclear messages of the Lua machine where they are shown. The machine cannot
 // change them, because sessions store its failures, and all nodes must store the same.
@@ -29,4 +34,11 @@ func messageOf(f *core.Failure) string {
 		}
 	}
 	return message
+}
+
+// parseCondition reads what a command waits for, which is the message of the failure reserved.Wait.
+func parseCondition(text string) (limitMS int64, marks string) {
+	ms, marks, _ := strings.Cut(text, " ")
+	limitMS, _ = strconv.ParseInt(ms, 10, 64)
+	return limitMS, marks
 }
