@@ -22,9 +22,9 @@ type Source = requests.Source
 
 // ReadSource reads a script and, from its directory and below, the modules that it requires
 // directly or indirectly. Missing modules and sources that are too long are errors of New. Files
-// may have a byte-order mark, be UTF-16, and begin with a #! line. Errors are those of the file
-// system. The paths "kv" and "redis" are the newest versions of the built-in machines, unless
-// there is such a file.
+// may begin with a #! line, and with a byte-order mark, which UTF-16 needs. Errors are those of the
+// file system, and for a NUL or invalid UTF-16. The paths "kv" and "redis" are the newest versions
+// of the built-in machines, unless there is such a file.
 func ReadSource(path string) (Source, error) {
 	if src, ok := builtInAt(path); ok {
 		return src, nil

@@ -21,6 +21,9 @@ func IsQuote(c rune) bool {
 	return c > unicode.MaxASCII && (instead[c] == `"` || instead[c] == `'`)
 }
 
+// IsDash reports whether c is a dash or a minus sign outside ASCII, such as –.
+func IsDash(c rune) bool { return instead[c] == "-" }
+
 // IsBlank reports whether c is a space outside ASCII, such as a no-break space.
 func IsBlank(c rune) bool { return c > unicode.MaxASCII && unicode.IsSpace(c) }
 

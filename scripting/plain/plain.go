@@ -1,160 +1,106 @@
-// Package plain (not meant for users) converts text files to UTF-8: scripts, batches and lines of
-// JSON.
+// Package plain (not meant for users) reads the text files that users supply, such as scripts,
+// secrets, the configuration and rows.
 //
 // Editors, shells and spreadsheets may write UTF-16, begin a text with a byte-order mark, and end
-// lines with \n, \r\n or \r. NewReader and Lines remove these differences.
+// lines with \n, \r\n or \r. NewReader and Lines remove these differences. They guess no encoding.
 //
 // They keep characters such as curly quotes and no-break spaces, because these can be intended,
-// within a string for example. IsQuote, IsBlank, IsInvisible and Describe help parsers to accept
-// them, or to explain them in an error message.
+// within a string for example. IsQuote, IsDash, IsBlank, IsInvisible and Describe help parsers to
+// find them, and to explain them in an error message.
 package plain
 
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"io"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// errHalf is returned at the end of a truncated text in UTF-16.
-var errHalf = errors.New("the text is UTF-16 and ends within a character")
+var (
+	errNUL = errors.New("the text has a NUL character, as in a binary file or in UTF-16 without a " +
+		"byte-order mark; save it as UTF-8")
+	errCharacter = errors.New("a character is cut off, or is not valid in the encoding of the " +
+		"text; save it as UTF-8")
+)
 
-// Decode returns a text as UTF-8 without a byte-order mark. Text in other encodings than UTF-16 is
-// returned unchanged, even if it is not valid UTF-8.
+// Decode returns a text without its byte-order mark, and converts it to UTF-8 if the mark is that
+// of UTF-16. Other text is returned unchanged, even if it is not valid UTF-8. A NUL is an error,
+// and so is a character that cannot be converted.
 func Decode(text []byte) ([]byte, error) { return io.ReadAll(NewReader(bytes.NewReader(text))) }
 
-// NewReader returns a reader that does what Decode does. Its first Read waits until two bytes have
-// arrived; later ones return what is available.
-func NewReader(r io.Reader) io.Reader { return &reader{in: bufio.NewReader(r)} }
+// NewReader returns a reader that does what Decode does. Its first Read waits until three bytes
+// have arrived; later ones return what is available.
+func NewReader(r io.Reader) io.Reader { return newReader(r, transform.Nop) }
 
-type reader struct {
-	in    *bufio.Reader
-	begun bool
-	order binary.ByteOrder // the byte order of UTF-16; nil: another encoding
-	rest  []byte           // decoded text that was not read yet
+func newReader(r io.Reader, unmarked transform.Transformer) io.Reader {
+	return transform.NewReader(r, strict{unicode.BOMOverride(unmarked)})
 }
 
-// Read implements io.Reader.
-func (r *reader) Read(p []byte) (int, error) {
-	if !r.begun {
-		r.begun = true
-		r.begin()
-	}
-	if r.order == nil {
-		return r.in.Read(p)
-	}
-	for len(r.rest) == 0 {
-		if err := r.decode(); err != nil {
-			return 0, err
-		}
-	}
-	n := copy(p, r.rest)
-	r.rest = r.rest[n:]
-	return n, nil
-}
+// strict is a decoder that stops at NUL, and at U+FFFD, which the decoders of x/text write for what
+// they cannot convert.
+type strict struct{ transform.Transformer }
 
-// begin detects the encoding, and skips a byte-order mark. Without a mark, text is UTF-16 if one of
-// its first two bytes is zero.
-func (r *reader) begin() {
-	first, _ := r.in.Peek(2)
-	if len(first) < 2 {
-		return
+// Transform implements transform.Transformer.
+func (s strict) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	nDst, nSrc, err = s.Transformer.Transform(dst, src, atEOF)
+	isConverted := !bytes.HasSuffix(src[:nSrc], dst[:nDst]) // in UTF-8, U+FFFD is data
+	if i := bytes.Index(dst[:nDst], []byte("\ufffd")); i >= 0 && isConverted {
+		nDst, err = i, errCharacter
 	}
-	switch a, b := first[0], first[1]; {
-	case a == 0xff && b == 0xfe:
-		r.order = binary.LittleEndian
-	case a == 0xfe && b == 0xff:
-		r.order = binary.BigEndian
-	case a == 0xef && b == 0xbb:
-		if mark, _ := r.in.Peek(3); len(mark) == 3 && mark[2] == 0xbf {
-			_, _ = r.in.Discard(3) // they are in the buffer
-		}
-		return
-	case a != 0 && b == 0:
-		r.order = binary.LittleEndian
-		return
-	case a == 0 && b != 0:
-		r.order = binary.BigEndian
-		return
-	default:
-		return
+	if i := bytes.IndexByte(dst[:nDst], 0); i >= 0 {
+		nDst, err = i, errNUL
 	}
-	_, _ = r.in.Discard(2) // they are in the buffer
-}
-
-// decode decodes at least one character, and those after it that are buffered.
-func (r *reader) decode() error {
-	r.rest = r.rest[:0]
-	for len(r.rest) == 0 || r.in.Buffered() >= 4 && len(r.rest) < 4096 {
-		unit, err := r.unit()
-		if err != nil {
-			return err
-		}
-		c := rune(unit)
-		if utf16.IsSurrogate(c) {
-			low, err := r.unit()
-			if err == io.EOF {
-				return errHalf
-			}
-			if err != nil {
-				return err
-			}
-			c = utf16.DecodeRune(c, rune(low))
-		}
-		r.rest = utf8.AppendRune(r.rest, c)
-	}
-	return nil
-}
-
-// unit reads one code unit of UTF-16.
-func (r *reader) unit() (uint16, error) {
-	var b [2]byte
-	if _, err := io.ReadFull(r.in, b[:]); errors.Is(err, io.ErrUnexpectedEOF) {
-		return 0, errHalf
-	} else if err != nil {
-		return 0, err
-	}
-	return r.order.Uint16(b[:]), nil
+	return nDst, nSrc, err
 }
 
 // Lines returns a scanner for the lines of a text, which it converts as Decode does. Lines end with
 // \n, \r\n or \r, which the scanner removes. It fails with bufio.ErrTooLong if a line has more than
-// maxBytes.
+// maxBytes. It does not return a line that an error has cut short.
 func Lines(r io.Reader, maxBytes int) *bufio.Scanner {
-	s := bufio.NewScanner(NewReader(r))
+	return newScanner(NewReader(r), maxBytes, "\r\n")
+}
+
+// LinesWithEnds is Lines, but keeps the end of each line. unmarked decodes a text that has no
+// byte-order mark.
+func LinesWithEnds(r io.Reader, maxBytes int, unmarked transform.Transformer) *bufio.Scanner {
+	return newScanner(newReader(r, unmarked), maxBytes, "")
+}
+
+// newScanner returns a scanner that removes the characters in cutset from the end of each line.
+func newScanner(r io.Reader, maxBytes int, cutset string) *bufio.Scanner {
+	s := bufio.NewScanner(r)
 	s.Buffer(nil, maxBytes)
 	searched := 0 // a long line arrives in many reads, and each would search it from its start
 	s.Split(func(data []byte, atEOF bool) (advance int, line []byte, err error) {
-		if advance, line = splitLine(data, searched, atEOF); advance > 0 {
-			searched = 0
-		} else {
-			searched = max(len(data)-1, 0) // the last byte may be \r
+		n := lineLength(data, searched, atEOF)
+		if n == 0 && atEOF && s.Err() == nil {
+			n = len(data) // the last line needs no end
 		}
-		return advance, line, nil
+		if n == 0 {
+			searched = max(len(data)-1, 0) // the last byte may be \r
+			return 0, nil, nil
+		}
+		searched = 0
+		return n, data[:len(bytes.TrimRight(data[:n], cutset))], nil
 	})
 	return s
 }
 
-// splitLine returns the first line of data, which does not end within the first searched bytes.
-func splitLine(data []byte, searched int, atEOF bool) (advance int, line []byte) {
+// lineLength returns the length of the first line of data with its end, or zero if it has not
+// ended. The first searched bytes have no end.
+func lineLength(data []byte, searched int, atEOF bool) int {
 	i := bytes.IndexAny(data[searched:], "\r\n")
-	if i >= 0 {
-		i += searched
+	if i < 0 {
+		return 0
 	}
-	switch {
-	case i < 0 && atEOF && len(data) > 0:
-		return len(data), data
-	case i < 0:
-		return 0, nil
-	case data[i] == '\n':
-		return i + 1, data[:i]
-	case i+1 < len(data) && data[i+1] == '\n':
-		return i + 2, data[:i]
-	case i+1 < len(data) || atEOF:
-		return i + 1, data[:i]
+	switch i += searched; {
+	case bytes.HasPrefix(data[i:], []byte("\r\n")):
+		return i + 2
+	case data[i] == '\n' || i+1 < len(data) || atEOF:
+		return i + 1
 	}
-	return 0, nil // whether a line feed follows is not known yet
+	return 0 // whether a line feed follows is not known yet
 }

@@ -26,13 +26,10 @@ func TestDecode(t *testing.T) {
 	long := "put München 🚀\n" + strings.Repeat("x é 🚀", 3000)
 	for _, text := range []string{long, "ab", "a", ""} {
 		for name, saved := range map[string]string{
-			"as it is":                text,
-			"with a mark":             "\ufeff" + text,
-			"UTF-16":                  inUTF16(binary.LittleEndian, "\ufeff"+text),
-			"UTF-16, big":             inUTF16(binary.BigEndian, "\ufeff"+text),
-			"UTF-16 without a mark":   inUTF16(binary.LittleEndian, text),
-			"the same, big":           inUTF16(binary.BigEndian, text),
-			"UTF-16 of an empty text": inUTF16(binary.LittleEndian, text),
+			"as it is":    text,
+			"with a mark": "\ufeff" + text,
+			"UTF-16":      inUTF16(binary.LittleEndian, "\ufeff"+text),
+			"UTF-16, big": inUTF16(binary.BigEndian, "\ufeff"+text),
 		} {
 			got, err := plain.Decode([]byte(saved))
 			if err != nil || string(got) != text {
@@ -44,14 +41,47 @@ func TestDecode(t *testing.T) {
 			}
 		}
 	}
-	for _, other := range []string{"caf\xe9", "\xef\xbb", "\xff", "\xef\xbb\x00", "\x00"} {
+	for _, other := range []string{"caf\xe9", "\xef\xbb", "\xff", "a\ufffd"} {
 		if got, err := plain.Decode([]byte(other)); err != nil || string(got) != other {
 			t.Errorf("%q: got %q, %v, want it as it is", other, got, err)
 		}
 	}
-	for _, cut := range []string{"\xff\xfea", "\xff\xfea\x00b", "\xff\xfe\x3d\xd8"} {
-		if got, err := plain.Decode([]byte(cut)); err == nil {
-			t.Errorf("%q, which is cut: got %q, want an error", cut, got)
+	if got, err := plain.Decode([]byte("\ufeffa\ufffd")); err != nil || string(got) != "a\ufffd" {
+		t.Errorf("U+FFFD after the mark of UTF-8: got %q, %v, want it as it is", got, err)
+	}
+}
+
+func TestUndecodableTextIsRefusedWithItsCause(t *testing.T) {
+	const cut, nul = "a character is cut off", "the text has a NUL character"
+	for text, want := range map[string]string{
+		"\xff\xfea":                        cut,
+		"\xff\xfea\x00b":                   cut,
+		"\xff\xfe\x3d\xd8":                 cut,
+		"\xff\xfe\x3d\xd8a\x00":            cut,
+		"\xff\xfe\x00\x00a\x00\x00\x00":    nul, // UTF-32
+		"ab\x00":                           nul,
+		inUTF16(binary.LittleEndian, "ab"): nul,
+		inUTF16(binary.BigEndian, "ab"):    nul,
+	} {
+		got, err := plain.Decode([]byte(text))
+		if err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%q: got %q, %v, want %s", text, got, err, want)
+		}
+	}
+}
+
+// A batch must not run the beginning of a line.
+func TestLineThatAnErrorCutsShortIsNotReturned(t *testing.T) {
+	for _, text := range []string{
+		"put a 1\rdel a\x00b\n", inUTF16(binary.LittleEndian, "\ufeffput a 1\ndel a") + "b",
+	} {
+		lines := plain.Lines(strings.NewReader(text), 100)
+		var got []string
+		for lines.Scan() {
+			got = append(got, lines.Text())
+		}
+		if want := []string{"put a 1"}; lines.Err() == nil || !slices.Equal(got, want) {
+			t.Errorf("%q: got %q, %v, want %q and an error", text, got, lines.Err(), want)
 		}
 	}
 }

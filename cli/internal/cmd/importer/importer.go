@@ -18,6 +18,7 @@ import (
 	"slices"
 
 	"github.com/urfave/cli/v2"
+	"golang.org/x/text/encoding/charmap"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/describe"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -39,8 +40,8 @@ type options struct {
 	connect.Options
 	file       string // -: standard input
 	format     rowfile.Format
-	commands   []string // NAME or MAP=NAME
-	encoding   rowfile.Encoding
+	commands   []string         // NAME or MAP=NAME
+	codePage   *charmap.Charmap // nil: UTF-8
 	columns    columns
 	batch      int    // maximum rows per batch
 	checkpoint string // empty: the import cannot be resumed
@@ -91,8 +92,8 @@ func flags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "type", KeepSpace: true,
 			Usage: "read a field as number, text or json, as `FIELD=TYPE`; repeatable"},
 		rowfile.FormatFlag("from its content"),
-		&cli.StringFlag{Name: "encoding", DefaultText: "from its content",
-			Usage: "`ENCODING` of the file, utf-8 or windows-1252"},
+		&cli.StringFlag{Name: "encoding", DefaultText: "utf-8",
+			Usage: "`ENCODING` of a file without a byte-order mark: " + rowfile.Encodings},
 		&cli.BoolFlag{Name: "dry-run", Aliases: []string{"plan"}, DisableDefaultText: true,
 			Usage: "check the file and print its warnings, but send nothing"},
 		&cli.BoolFlag{Name: "keep-going", DisableDefaultText: true,
@@ -140,9 +141,8 @@ func parse(c *cli.Context, common connect.Options) (o options, err error) {
 	case o.resume && o.checkpoint == "":
 		return o, exit.Usagef("--resume of a pipe needs the --checkpoint of the first attempt")
 	}
-	var isKnown bool
-	if o.encoding, isKnown = rowfile.ParseEncoding(c.String("encoding")); !isKnown {
-		return o, exit.Usagef("--encoding must be utf-8 or windows-1252, got %q", c.String("encoding"))
+	if o.codePage, err = rowfile.ParseEncoding(c.String("encoding")); err != nil {
+		return o, err
 	}
 	o.columns, err = parseColumns(c.StringSlice("ignore"), c.StringSlice("rename"),
 		c.StringSlice("type"))

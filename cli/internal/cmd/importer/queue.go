@@ -94,18 +94,13 @@ func (o options) prepare(
 func (o options) rowsOf(text io.Reader, step string, size int64) *rowfile.Reader {
 	o.meter.Step(step, size, progress.Bytes)
 	return rowfile.NewReader(io.TeeReader(text, o.meter), rowfile.Config{
-		Format: o.format, Encoding: o.encoding, ValueColumn: o.columns.renamedTo(rowfile.Value),
+		Format: o.format, CodePage: o.codePage, ValueColumn: o.columns.renamedTo(rowfile.Value),
 	})
 }
 
 // warn prints what may be wrong with a file that was read whole.
 func (o options) warn(rows *rowfile.Reader, b *binder) {
 	o.meter.Clear()
-	if line, word := rows.Detected(); line > 0 {
-		quote.Fprintf(o.Err, "warning: line %d is not UTF-8, so the text is read as Windows-1252, with "+
-			"words such as %q. If that is right, add --encoding %s; otherwise save the text as UTF-8\n",
-			line, word, string(rowfile.Windows1252))
-	}
 	for _, warning := range b.warnings {
 		quote.Fprintf(o.Err, "warning: %s\n", warning)
 	}

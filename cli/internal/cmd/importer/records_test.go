@@ -166,7 +166,9 @@ func TestNumberIsNeverTextWithoutAWarning(t *testing.T) {
 		"--rename=Score, net=score", "--type=Score, net=number")
 	c.exports("rows", lines(`"007"`, `{"score":9.5}`))
 	c.input = "key,text\na,\nM\xfcller,\x80\n"
-	c.imports(`read as Windows-1252, with words such as "Müller"`, "load --rename text=value")
+	c.call("clear")
+	c.fails(exit.Failed, "line 3: byte 0xfc", "import", "-", "--command=load", "--rename=text=value")
+	c.exports("rows", "")
 	c.imports("", "load --rename text=value --encoding cp1252")
 	c.exports("rows", lines(`"Müller"`, `"€"`, `"a"`, `""`))
 
@@ -178,7 +180,7 @@ func TestNumberIsNeverTextWithoutAWarning(t *testing.T) {
 		"--type=zipp=text": `no field "zipp"; its columns are: id, zip`,
 		"--type=zip=date":  "must be number, text or json",
 		"--rename=zip":     "must be FIELD=PARAMETER",
-		"--encoding=koi8":  "must be utf-8 or windows-1252",
+		"--encoding=koi8":  "must be utf-8, or windows-1250 to windows-1258",
 	} {
 		c.fails(exit.Usage, want, "import", "-", "--command=typed", flag)
 	}

@@ -6,6 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"unicode/utf8"
+
+	"github.com/dustin/go-humanize"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/transform"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/input/words"
 	"github.com/tidelock-raft/tidelock/core/msgpack"
@@ -36,62 +41,31 @@ type Row struct {
 type Reader struct {
 	lines  *bufio.Scanner
 	line   int
-	end    string // that of the last line: \n, \r\n, \r or nothing
+	end    []byte // that of the last line: \n, \r\n, \r or nothing
 	format Format
 	row    Row
 	buf    []byte // holds the values of row
 	sheet
-	decoder
 
 	hasLine bool // a line of JSON was read
 }
 
-// Config says how to read a text. Its zero value detects the format and the encoding.
+// Config says how to read a text. Its zero value reads UTF-8, and detects the format.
 type Config struct {
-	Format      Format // empty: JSON lines if the text begins with { or [, and else CSV
-	Encoding    Encoding
-	ValueColumn string // a column whose empty cells are text, like those of the column Value
+	Format      Format           // empty: JSON lines if the text begins with { or [, and else CSV
+	CodePage    *charmap.Charmap // of a text without a byte-order mark; nil: UTF-8
+	ValueColumn string           // a column whose empty cells are text, like those of the column Value
 }
 
-// NewReader returns a reader. It waits for the first bytes of the text.
+// NewReader returns a reader of the rows of a text.
 func NewReader(r io.Reader, c Config) *Reader {
-	in := bufio.NewReader(r)
-	start, err := in.Peek(len("\ufeff"))
-	r = in
-	if err != nil && err != io.EOF { // Peek has consumed the error
-		r = failing{err}
+	var unmarked transform.Transformer = transform.Nop
+	if c.CodePage != nil {
+		unmarked = c.CodePage.NewDecoder()
 	}
-	reader := &Reader{lines: plain.Lines(r, maxRow), format: c.Format}
-	reader.given, reader.valueColumn = c.Encoding, c.ValueColumn
-	if hasMark(start) {
-		reader.given = UTF8
-	}
-	reader.lines.Split(reader.splitLine)
+	reader := &Reader{lines: plain.LinesWithEnds(r, maxRow, unmarked), format: c.Format}
+	reader.valueColumn = c.ValueColumn
 	return reader
-}
-
-// failing is a reader that only fails.
-type failing struct{ err error }
-
-// Read implements io.Reader.
-func (f failing) Read([]byte) (int, error) { return 0, f.err }
-
-// splitLine splits as plain.Lines does, and notes the end of the line: within quotes, it is data.
-func (r *Reader) splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
-	i := bytes.IndexAny(data, "\r\n")
-	switch {
-	case i < 0 && atEOF && len(data) > 0:
-		i, r.end = len(data), ""
-	case i < 0, data[i] == '\r' && i+1 == len(data) && !atEOF: // a line feed may follow
-		return 0, nil, nil
-	case data[i] == '\n':
-		r.end = "\n"
-	case bytes.HasPrefix(data[i:], []byte("\r\n")):
-		r.end = "\r\n"
-	default:
-		r.end = "\r"
-	}
-	return i + len(r.end), data[:i], nil
 }
 
 // Next returns the next row, or io.EOF. Other errors are a *LineError.
@@ -117,11 +91,17 @@ func (r *Reader) Next() (*Row, error) {
 // IsEmpty reports whether the text so far has neither a row nor a header.
 func (r *Reader) IsEmpty() bool { return !r.hasLine && r.columns == nil }
 
-// scan returns the next line.
+// scan returns the next line, and notes its end: within quotes, that is data.
 func (r *Reader) scan() ([]byte, error) {
 	r.line++
-	if r.lines.Scan() && r.lines.Err() == nil { // after an error, the line is not whole
-		return r.decode(r.lines.Bytes(), r.line)
+	if r.lines.Scan() {
+		line := bytes.TrimRight(r.lines.Bytes(), "\r\n")
+		r.end = r.lines.Bytes()[len(line):]
+		if !utf8.Valid(line) {
+			return nil, fmt.Errorf("%w, or name its encoding with --encoding, such as windows-1252 for "+
+				"Western Europe", plain.CheckUTF8(string(line)))
+		}
+		return line, nil
 	}
 	switch err := r.lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
@@ -132,7 +112,7 @@ func (r *Reader) scan() ([]byte, error) {
 	return nil, io.EOF
 }
 
-func errTooLong() error { return fmt.Errorf("the row has more than %d MiB", maxRow>>20) }
+func errTooLong() error { return fmt.Errorf("the row has more than %s", humanize.IBytes(maxRow)) }
 
 // parse reads the row that begins with a line. It leaves the fields empty if there is none.
 func (r *Reader) parse(line []byte) error {

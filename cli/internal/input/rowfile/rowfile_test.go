@@ -49,7 +49,6 @@ func TestFilesOfAllProgramsReadAlike(t *testing.T) {
 		"semicolons": "key;value;;\n;;;\na;\"é, \"\"b\"\"\nc\";;\n\nd;;;\n",
 		"sep":        "sep=|\n\"key\"|\"value\"\n\"a\"|\"é, \"\"b\"\"\nc\"\n\"d\"|\"\"\n",
 		"unicode":    inUTF16("key\tvalue\r\na\t\"é, \"\"b\"\"\nc\"\r\nd\t\r\n"),
-		"1252":       "key;value\r\na;\"\xe9, \"\"b\"\"\nc\"\r\nd;\r\n",
 		"padded":     ",\nkey , value\na   , \"é, \"\"b\"\"\nc\" \nd   , \n",
 		"jsonl": inUTF16(`{"key":"a","value":"é, \"b\"\nc"}` + "\r\n\r\n" +
 			` {"value":"","key":"d","expires":null}`),
@@ -60,26 +59,29 @@ func TestFilesOfAllProgramsReadAlike(t *testing.T) {
 	}
 }
 
-func TestWindows1252IsDetectedOrGiven(t *testing.T) {
-	for _, c := range []struct {
-		text     string
-		encoding Encoding
-		want     string
-	}{
-		{"a\nx\n\"5 \x80 \x93Gr\xf6\xdfe\x9f\"\n", "", `5 € “GrößeŸ 3 €`},
-		{"a\n\xc3\xa9\n", Windows1252, "Ã© 0 "},
-		{"\ufeffa\né\n", Windows1252, "é 0 "},
-		{inUTF16("a\né\n"), Windows1252, "é 0 "},
-		{"a\nx\n\xe9\n", UTF8, "x 0 "},
+func TestEncodingIsMarkedOrGiven(t *testing.T) {
+	for _, c := range []struct{ text, encoding, want string }{
+		{"a\nx\n\"5 \x80 \x93Gr\xf6\xdfe\x9f\"\n", "windows-1252", "5 € “GrößeŸ"},
+		{"a\n\xa3\xf3d\x9f\n", "Windows-1250", "Łódź"},
+		{"a\n\xc3\xa9\n", "latin-1", "Ã©"},
+		{"\ufeffa\né\n", "cp1252", "é"},
+		{inUTF16("a\né\n"), "cp1252", "é"},
+		{"a\n\ufffd\n", "", "\ufffd"},
+		{"a\nx\n\xe9\n", "utf-8", "line 3: byte 0xe9"},
+		{"a\nx\nM\x81ller\n", "windows-1252", "line 3: a character is cut off, or is not valid"},
 	} {
-		r, last := NewReader(strings.NewReader(c.text), Config{Encoding: c.encoding}), ""
-		for row, err := r.Next(); err == nil; row, err = r.Next() {
-			text, _ := TextOf(row.Fields[0].Value)
-			last = string(text)
+		page, err := ParseEncoding(c.encoding)
+		if err != nil {
+			t.Fatal(err)
 		}
-		line, word := r.Detected()
-		if got := fmt.Sprint(last, " ", line, " ", word); got != c.want {
-			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
+		r, got := NewReader(strings.NewReader(c.text), Config{CodePage: page}), ""
+		row, err := r.Next()
+		for ; err == nil; row, err = r.Next() {
+			text, _ := TextOf(row.Fields[0].Value)
+			got = string(text)
+		}
+		if err == io.EOF && got != c.want || err != io.EOF && !strings.HasPrefix(err.Error(), c.want) {
+			t.Errorf("%q: got %q, %v, want %q", c.text, got, err, c.want)
 		}
 	}
 }
@@ -160,11 +162,11 @@ func TestErrorsNameTheLine(t *testing.T) {
 		"{\n\"a\":1}":                           "jq -c . joins the lines",
 		"a,a\n":                                 "line 1: the header has the column",
 		"\ufeffa,b\n1,\xe9\n":                   "UTF-8",
-		"a\né\n\xe9\n":                          "line 3: line 2 is UTF-8, but byte 0xe9",
-		"a\n\xe9\né\n":                          "line 3: this line is UTF-8, but line 2 is not",
-		"a\n\xe9 é\n":                           "or add --encoding windows-1252",
-		"a\n\xcc\xee\xf1\xea\xe2\xe0\n":         "or add --encoding windows-1252",
-		"a\nM\x81ller\n":                        "neither UTF-8 nor Windows-1252",
+		"a\né\n\xe9\n":                          "line 3: byte 0xe9",
+		"a\n\xa3\xf3d\x9f\n":                    "name its encoding with --encoding",
+		"a\n1\n2\n3\x004\n":                     "line 4: the text has a NUL",
+		inUTF16("a\n1\n")[2:]:                   "line 1: the text has a NUL",
+		inUTF16("a\n1\n23")[:13]:                "line 3: a character is cut off",
 		"a:json\n9007199254740993\n":            "declare the parameter as string",
 		`{"a":9007199254740993}`:                "send it as text, in quotes",
 		"a:json\nyes\n":                         `line 2: a: "yes" is not JSON`,
