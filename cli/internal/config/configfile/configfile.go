@@ -13,7 +13,8 @@
 // the section [nodes]. The package knows only the flags that lead a client to the nodes, see
 // Client, and those that name a file to read, which may be beside the configuration.
 //
-// The file may have any encoding and line ends of package plain.
+// The file may have any encoding and line ends of package plain. Typographic quotation marks and
+// dashes are errors, except in comments and within quotation marks.
 package configfile
 
 import (
@@ -24,6 +25,8 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+
+	"github.com/dustin/go-humanize"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -123,8 +126,8 @@ func (p *parser) parse(source io.Reader) (*File, error) {
 		return nil, exit.Mark(fmt.Errorf("read %s: %w", path, err), exit.ErrUsage)
 	}
 	if len(text) > MaxBytes {
-		return nil, exit.Usagef("%s is larger than %d KiB, the limit of a configuration file", path,
-			MaxBytes>>10)
+		return nil, exit.Usagef("%s is larger than %s, the limit of a configuration file", path,
+			humanize.IBytes(MaxBytes))
 	}
 	lines := plain.Lines(bytes.NewReader(text), 2*MaxBytes) // UTF-8 may be longer than UTF-16
 	for lines.Scan() && len(p.errs) < maxErrors {

@@ -76,14 +76,12 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"colons":                 replace("cluster =", "cluster:", "1 = 10", "1: 10"),
 		"no-break spaces":        replace(" = ", "\u00a0=\u00a0", "\n\n", "\n\u00a0\n"),
 		"zero-width spaces":      replace(" = ", "\u200b = \u200b", "debug", "de\u200bbug"),
-		"typographic quotes":     replace(`"blue # green"`, "“blue # green”"),
-		"low quotes":             replace(`"blue # green"`, "„blue # green“"),
-		"single quotes":          replace(`"blue # green"`, "'blue # green'", "debug", "‘debug’"),
-		"keys as flags":          replace("log-level", "--log-level", "segment", "—segment"),
+		"single quotes":          replace(`"blue # green"`, "'blue # green'", "debug", "'debug'"),
+		"keys as flags":          replace("log-level", "--log-level"),
 		"keys in quotes":         replace("log-level", `"log-level"`),
 		"semicolons":             replace("16MiB", "16MiB;", "9001\n", "9001;\n"),
 		"blanks in brackets":     replace("[nodes]", "[ nodes ] # all"),
-		"dashes for hyphens":     replace("log-level", "log–level"),
+		"typographic comments":   replace("# a comment", "# “a” – comment"),
 		"comments of a codepage": replace("# five nodes", "# f\xfcnf"),
 	} {
 		if got, err := read(text); err != nil || !reflect.DeepEqual(got, wantSample()) {
@@ -158,13 +156,38 @@ func TestWrongLinesAreNamed(t *testing.T) {
 		"[nodes]\n1 = a:9001:1":      `2: node 1: "a:9001:1" is neither host:port nor a host`,
 		"[nodes]\n1 = a\nnode1 = b":  "3: node 1 is set twice, first in line 2",
 		`cluster = "a" b`:            "1: cluster: there is text after the closing quotation mark",
-		"cluster = “a":               "1: cluster: the quotation mark “ is not closed",
+		`cluster = "a”`:              `1: cluster: the quotation mark " is not closed`,
+		"tick = 1s\nid = 1\x000": "2: the text has a NUL character, as in a binary file or in UTF-16 " +
+			"without a byte-order mark; save it as UTF-8",
 		"cluster = f\xfcnf": `1: cluster: byte 0xfc behind "f" is not UTF-8; ` +
 			`save the text as UTF-8`,
 	} {
 		if _, err := read(text); !errors.Is(err, exit.ErrUsage) || err.Error() != "c.ini:"+want {
 			t.Errorf("%q: got %v\nwant c.ini:%s", text, err, want)
 		}
+	}
+}
+
+func TestTypographicCharactersAreRefusedOutsideQuotes(t *testing.T) {
+	for line, want := range map[string]string{
+		"cluster = “blue # green”": "“ (U+201C)", "cluster = „blue“": "„ (U+201E)",
+		"cluster = ‘blue’": "‘ (U+2018)", "cluster = blue”": "” (U+201D)", "peers = 2, «3»": "« (U+00AB)",
+		"cluster = a–b": "– (U+2013)", "log–level = info": "– (U+2013)", "—tick = 1s": "— (U+2014)",
+		"“tick” = 1s": "“ (U+201C)", "[“nodes”]": "“ (U+201C)",
+	} {
+		for _, isLenient := range []bool{false, true} { // as for a client
+			p := newParser("c.ini", flags)
+			p.isLenient = isLenient
+			_, err := p.parse(strings.NewReader("\n" + line))
+			if err == nil || !strings.HasPrefix(err.Error(), "c.ini:2: ") ||
+				!strings.Contains(err.Error(), "typographic character "+want) {
+				t.Errorf("%s: got %v, want line 2 and %s", line, err, want)
+			}
+		}
+	}
+	const want = `“O’Brien” – "a"`
+	if got, err := read("cluster = " + Quote(want)); err != nil || got.Settings[0].Value != want {
+		t.Errorf("got %+v, %v, want %s", got, err, want)
 	}
 }
 

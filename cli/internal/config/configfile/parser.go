@@ -59,12 +59,15 @@ func (p *parser) take(line string) {
 }
 
 // begin starts a section.
-func (p *parser) begin(text string) error {
+func (p *parser) begin(text string) (err error) {
 	name, closed := strings.CutSuffix(text[1:], "]")
-	p.section, p.skip = spelled(name), false
+	p.section, err = spelled(name)
 	if !closed {
-		p.skip = true
-		return fmt.Errorf("the section %s has no closing bracket", text)
+		err = fmt.Errorf("the section %s has no closing bracket", text)
+	}
+	p.skip = err != nil
+	if p.skip {
+		return err
 	}
 	if p.namedKeys() != nil {
 		err := p.checkNamed()
@@ -110,7 +113,10 @@ func (p *parser) assign(line string) error {
 	if at < 0 {
 		return fmt.Errorf("%q has no value; write key = value", withoutComment(line))
 	}
-	key := spelled(line[:at])
+	key, err := spelled(line[:at])
+	if err != nil {
+		return err
+	}
 	value, err := parseValue(line[at+1:])
 	switch {
 	case err != nil:

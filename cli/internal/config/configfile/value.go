@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 )
@@ -13,30 +12,23 @@ import (
 // isBlank reports whether c is a space of any kind, or invisible.
 func isBlank(c rune) bool { return unicode.IsSpace(c) || plain.IsInvisible(c) }
 
-// keyboardQuote returns the quotation mark of the keyboard that c is or stands for, or zero.
-func keyboardQuote(c rune) rune {
-	switch {
-	case c == '"' || strings.ContainsRune("“”„‟«»″", c):
-		return '"'
-	case c == '\'' || plain.IsQuote(c):
-		return '\''
+// checkTyped returns an error for a typographic quotation mark or dash, as word processors write
+// for those of the keyboard, and for a byte that is not UTF-8.
+func checkTyped(text string) error {
+	for _, c := range text {
+		if plain.IsQuote(c) || plain.IsDash(c) {
+			return fmt.Errorf("%s has the typographic character %s, or put a value that needs it in "+
+				"straight quotes", text, plain.Describe(c))
+		}
 	}
-	return 0
+	return plain.CheckUTF8(text)
 }
 
 // spelled returns the name of a section or key in lower case, without quotation marks, blanks and
 // the hyphens before the name of a flag.
-func spelled(name string) string {
-	name = strings.Map(func(c rune) rune {
-		switch {
-		case keyboardQuote(c) != 0:
-			return -1
-		case unicode.Is(unicode.Pd, c): // word processors turn hyphens into dashes
-			return '-'
-		}
-		return visible(unicode.ToLower(c))
-	}, name)
-	return strings.TrimLeft(trim(name), "-")
+func spelled(name string) (string, error) {
+	bare := strings.NewReplacer(`"`, "", "'", "").Replace(strings.Map(visible, name))
+	return strings.TrimLeft(trim(strings.ToLower(bare)), "-"), checkTyped(trim(name))
 }
 
 // hyphened returns a name with hyphens for underscores.
@@ -67,35 +59,25 @@ func withoutComment(text string) string {
 	return text
 }
 
-// parseValue returns the value in the text after a key. In quotation marks, of the keyboard or
-// typographic, all characters stand for themselves, and two marks for one.
+// parseValue returns the value in the text after a key. In quotation marks, all characters stand
+// for themselves, and two marks for one.
 func parseValue(text string) (string, error) {
-	text = trim(text)
-	first, size := utf8.DecodeRuneInString(text)
-	mark := keyboardQuote(first)
-	if mark == 0 {
+	if text = trim(text); text == "" || text[0] != '"' && text[0] != '\'' {
 		value := withoutComment(text)
-		return strings.Map(visible, value), plain.CheckUTF8(value)
+		return strings.Map(visible, value), checkTyped(value)
 	}
-	var value strings.Builder
-	for rest := text[size:]; ; {
-		end := strings.IndexFunc(rest, func(c rune) bool { return keyboardQuote(c) == mark })
-		if end < 0 {
-			return "", fmt.Errorf("the quotation mark %c is not closed", first)
+	mark, rest, value := text[:1], text, ""
+	for strings.HasPrefix(rest, mark) {
+		part, after, isClosed := strings.Cut(rest[1:], mark)
+		if !isClosed {
+			return "", fmt.Errorf("the quotation mark %s is not closed", mark)
 		}
-		value.WriteString(rest[:end])
-		closing, size := utf8.DecodeRuneInString(rest[end:])
-		rest = rest[end+size:]
-		if again, size := utf8.DecodeRuneInString(rest); again == closing {
-			value.WriteRune(again)
-			rest = rest[size:]
-			continue
-		}
-		if withoutComment(rest) != "" {
-			return "", errors.New("there is text after the closing quotation mark")
-		}
-		return value.String(), plain.CheckUTF8(value.String())
+		value, rest = value+mark+part, after
 	}
+	if withoutComment(rest) != "" {
+		return "", errors.New("there is text after the closing quotation mark")
+	}
+	return value[1:], plain.CheckUTF8(value[1:])
 }
 
 // Quote returns a value without line breaks as it is written in a file, in quotation marks if it
@@ -104,12 +86,5 @@ func Quote(value string) string {
 	if got, err := parseValue(value); err == nil && got == value && value != "" {
 		return value
 	}
-	var quoted strings.Builder
-	for _, c := range value {
-		quoted.WriteRune(c)
-		if keyboardQuote(c) == '"' {
-			quoted.WriteRune(c)
-		}
-	}
-	return `"` + quoted.String() + `"`
+	return `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
 }
