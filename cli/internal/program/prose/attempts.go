@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -91,7 +93,8 @@ func (t *tally) add(cause error) {
 	case isNotLeader && refused.Leader == 0:
 		t.leaderless++
 		if cause != refused { // the node has said why
-			t.others.add(refused.Endpoint, strings.TrimPrefix(cause.Error(), refused.Error()+": "))
+			reason := strings.TrimPrefix(cause.Error(), refused.Error()+": ")
+			t.others = append(t.others, remark{refused.Endpoint + ": " + reason, reason})
 		}
 	case isLookup:
 		t.addSilent(lookup.Name, "the name does not resolve")
@@ -100,9 +103,9 @@ func (t *tally) add(cause error) {
 	case isNetwork && op.Addr != nil:
 		t.addSilent(op.Addr.String(), innermost(op).Error())
 	default:
-		endpoint, err := cutEndpoint(cause)
-		reason, step := describeRefusal(err)
-		t.others.add(endpoint, reason)
+		inner := cmp.Or(errors.Unwrap(cause), cause) // the client wraps it to name the endpoint
+		reason, step := describeRefusal(inner)
+		t.others = append(t.others, remark{retell(cause.Error(), inner, reason), reason})
 		t.step = cmp.Or(t.step, step)
 	}
 }
@@ -122,12 +125,8 @@ func (t *tally) describeLeaderless() string {
 	case t.silent == 0:
 		return "no leader: " + t.others.String()
 	}
-	verb := "are"
-	if t.leaderless == 1 {
-		verb = "is"
-	}
 	what := fmt.Sprintf("no leader: only %d of %d nodes %s reachable", t.leaderless,
-		t.leaderless+t.silent, verb)
+		t.leaderless+t.silent, english.PluralWord(t.leaderless, "is", "are"))
 	if len(t.others) > 0 {
 		what += "; " + t.others.String()
 	}

@@ -3,9 +3,9 @@
 package prose
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
@@ -43,46 +43,57 @@ func Of(err error, c Context) string {
 // added to its error stays.
 func describe(err error, c Context) (what, step string) {
 	if r, ok := errors.AsType[*refusal](err); ok {
-		what = strings.Replace(err.Error(), r.Error(), r.reason, 1)
-		return what + "\n  - " + strings.Join(r.steps, "\n  - "), ""
+		return retell(err.Error(), r, r.reason) + "\n  - " + strings.Join(r.steps, "\n  - "), ""
 	}
 	if r, ok := errors.AsType[*reworded](err); ok {
-		return strings.Replace(err.Error(), r.Error(), r.what, 1), r.step
+		return retell(err.Error(), r, r.what), r.step
 	}
 	if f, ok := errors.AsType[*core.Failure](err); ok {
 		return describeFailure(err, f, c), failureSteps[f.Code]
 	}
 	what, step = err.Error(), outcomeSteps[exit.BodyOf(err).Error]
 	if unknown, ok := errors.AsType[*client.UnknownOutcome](err); ok {
-		what = strings.Replace(what, unknown.Error(), describeUnknown(unknown), 1)
+		what = retell(what, unknown, describeUnknown(unknown))
 	} else if attempts := attemptsIn(err); attempts != nil {
 		var summary string
 		wasSent := errors.Is(err, client.ErrNoAnswer)
 		summary, step = describeAttempts(attempts.Unwrap()[1:], c.Endpoints, wasSent)
-		what = strings.Replace(what, attempts.Error(), summary, 1)
+		what = retell(what, attempts, summary)
 		what = strings.Replace(what, " ("+client.ErrNoAnswer.Error()+")", "", 1)
 	} else if refused, ok := errors.AsType[*client.NotLeader](err); ok && refused.Leader != 0 {
-		summary := fmt.Sprintf("the node at %s is not the leader", refused.Endpoint)
-		what = strings.Replace(what, refused.Error(), summary, 1)
+		what = retell(what, refused, "the node at "+refused.Endpoint+" is not the leader")
 		step = fmt.Sprintf("Node %d is.", refused.Leader)
 	}
-	return packageName.ReplaceAllString(what, "$1"), step
+	for _, sentinel := range sentinels {
+		if errors.Is(err, sentinel) {
+			_, words, _ := strings.Cut(sentinel.Error(), ": ")
+			what = retell(what, sentinel, words)
+		}
+	}
+	return what, step
 }
 
-// packageName matches the name of a package, with which the errors of this module begin.
-var packageName = regexp.MustCompile(`(^|[:;] |\()(?:(?:api|client|core|directory|engine|link|` +
-	`moment|plugins|raft|scripting|secure|server|session|vfs|wire): )+`)
+// retell returns the text of an error with other words for an error that it wraps.
+func retell(text string, wrapped error, words string) string {
+	return strings.ReplaceAll(text, wrapped.Error(), words)
+}
+
+// sentinels are the errors of requests. A person gets them without the name of their package.
+var sentinels = []error{
+	core.ErrBusy, core.ErrClosed, core.ErrCorrupt, core.ErrFull, core.ErrNoGroup, core.ErrNoMachine,
+	core.ErrNotLeader, core.ErrQuarantined, core.ErrTooLarge, core.ErrUnknownOutcome,
+	client.ErrBackup, client.ErrInvalid, client.ErrNoToken, client.ErrRefused,
+	client.ErrReplyTooLarge, client.ErrRestored, client.ErrStranger, client.ErrUnavailable,
+}
 
 // describeFailure ends with the code, by which programs and the manual know the failure.
 func describeFailure(err error, f *core.Failure, c Context) string {
 	message := exit.BodyOf(err).Message
 	if !c.IsOfScript {
-		message = packageName.ReplaceAllString(message, "$1")
+		message = withoutPackage(message)
 	}
-	if message == "" {
-		message = "the request was refused"
-	}
-	return fmt.Sprintf("%s (%s)", strings.Replace(err.Error(), f.Error(), message, 1), f.Code)
+	message = cmp.Or(message, "the request was refused")
+	return fmt.Sprintf("%s (%s)", retell(err.Error(), f, message), f.Code)
 }
 
 func describeUnknown(e *client.UnknownOutcome) string {

@@ -109,7 +109,7 @@ func TestSharedReasonIsSaidOnce(t *testing.T) {
 		none + "the node is busy. " + askWhy: at("%s: %w", core.ErrBusy),
 
 		"no leader: x. " + askWhy: unavailable(leaderless("a:1", "x"), leaderless("b:1", "x")),
-		"no leader: a:1, c:1: x; b:1: y. " + askWhy: unavailable(
+		"no leader: a:1: x; b:1: y; c:1: x. " + askWhy: unavailable(
 			leaderless("a:1", "x"), leaderless("b:1", "y"), leaderless("c:1", "x")),
 		"no leader: only 2 of 3 nodes are reachable; x. " + askWhy: unavailable(
 			leaderless("a:1", "x"), leaderless("b:1", "x"), failed(8101, syscall.ECONNREFUSED)),
@@ -124,6 +124,13 @@ func TestTextOfAScriptStaysText(t *testing.T) {
 	err := &core.Failure{Code: "busy", Message: "client: \x1b[2J\rgone"}
 	const want = `error: line 3: client: \u001b[2J\rgone (busy)` + "\n"
 	if got := Of(err, Context{Line: 3, IsOfScript: true}); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestNameThatIsAlsoThatOfAPackageStays(t *testing.T) {
+	err := fmt.Errorf("%s: %w", "api", core.ErrTooLarge) // a machine or a file
+	if got, want := Of(err, Context{}), "error: api: too large\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

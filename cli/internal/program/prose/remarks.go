@@ -4,62 +4,31 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"net"
-	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
-// remark is a reason for which nodes have not served a request.
+// remark is the reason for which a node has not served a request.
 type remark struct {
-	reason    string
-	endpoints []string // of those nodes, as far as their errors name them
+	text   string // names the node, if its error does
+	reason string // does not
 }
 
-// remarks has each reason once.
+// remarks has a remark for each node.
 type remarks []remark
 
-func (list *remarks) add(endpoint, reason string) {
-	i := slices.IndexFunc(*list, func(r remark) bool { return r.reason == reason })
-	if i < 0 {
-		i, *list = len(*list), append(*list, remark{reason: reason})
-	}
-	if r := &(*list)[i]; endpoint != "" {
-		r.endpoints = appendNew(r.endpoints, endpoint)
-	}
-}
-
-// String names the endpoints before each reason, unless several nodes agree and none differs.
+// String gives only the reason if several nodes agree and none differs.
 func (list remarks) String() string {
-	if len(list) == 1 && len(list[0].endpoints) > 1 {
-		return list[0].reason
-	}
-	var parts []string
+	var texts, reasons []string
 	for _, r := range list {
-		part := r.reason
-		if len(r.endpoints) > 0 {
-			part = strings.Join(r.endpoints, ", ") + ": " + part
-		}
-		parts = append(parts, part)
+		texts, reasons = appendNew(texts, r.text), appendNew(reasons, r.reason)
 	}
-	return strings.Join(parts, "; ")
-}
-
-// cutEndpoint unwraps an error that only puts an address before another. Otherwise the endpoint is
-// empty.
-func cutEndpoint(err error) (endpoint string, rest error) {
-	inner := errors.Unwrap(err)
-	if inner == nil {
-		return "", err
+	if len(list) > 1 && len(reasons) == 1 {
+		return reasons[0]
 	}
-	prefix, isPrefix := strings.CutSuffix(err.Error(), ": "+inner.Error())
-	_, _, malformed := net.SplitHostPort(prefix)
-	if isAddress := malformed == nil && !strings.Contains(prefix, " "); isPrefix && isAddress {
-		return prefix, inner
-	}
-	return "", err
+	return strings.Join(texts, "; ")
 }
 
 // describeRefusal returns why a node that answers has not served a request, and the next step or
@@ -80,7 +49,7 @@ func describeRefusal(err error) (reason, step string) {
 	case isUnverified:
 		return unverified.Error(), ""
 	case errors.Is(err, core.ErrBusy):
-		return strings.Replace(err.Error(), core.ErrBusy.Error(), "the node is busy", 1), ""
+		return retell(err.Error(), core.ErrBusy, "the node is busy"), ""
 	}
 	return err.Error(), ""
 }
