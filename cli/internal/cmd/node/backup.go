@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/backupurl"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
@@ -17,10 +16,10 @@ func parseBackup(url string) (*archive.Schedule, error) {
 	}
 	schedule, file, err := backupurl.Parse(url, os.Getenv)
 	if err != nil {
-		return nil, exit.Usagef("--backup: %w", err)
+		return nil, badFlag("backup", ": %w", err)
 	}
 	if file != "" {
-		return nil, exit.Usagef("--backup must name a directory or a prefix, got the file %s", file)
+		return nil, badFlag("backup", " must name a directory or a prefix, got the file %s", file)
 	}
 	schedule.Auditor = &backupurl.Auditor{Schedule: schedule}
 	return &schedule, nil
@@ -32,7 +31,7 @@ func checkCredentials(ctx context.Context, schedule *archive.Schedule) error {
 		return nil
 	}
 	if err := backupurl.CheckCredentials(ctx, schedule.Bucket); err != nil {
-		return exit.Usagef("--backup: %w", err)
+		return badFlag("backup", ": %w", err)
 	}
 	return nil
 }

@@ -14,13 +14,13 @@ import (
 )
 
 // configCommand returns the group of commands that show and check the configuration of a node.
-func (o Options) configCommand(program string) *cli.Command {
+func (o Options) configCommand() *cli.Command {
 	return &cli.Command{
 		Name: "config", Usage: "print or check the configuration of a node",
 		Description: "Both commands take the flags of a node, but do not start it.\n\n" +
-			"  " + program + " config check --config config.ini\n" +
-			"  " + program + " config print --config config.ini --id 3\n" +
-			"  " + program + " config print --id 1 --peers 2,3 --store.wal.segment 16MiB > config.ini",
+			"  tidelock node config check --config config.ini\n" +
+			"  tidelock node config print --config config.ini --id 3\n" +
+			"  tidelock node config print --id 1 --peers 2,3 --store.wal.segment 16MiB > config.ini",
 		Subcommands: []*cli.Command{{
 			Name: "print", ArgsUsage: "[FILE]",
 			Usage: "print all values, and where each comes from",
@@ -78,8 +78,8 @@ func (s *settings) nodesToCheck() (ids []core.NodeID, err error) {
 	case s.origins["id"].location != "" || s.file.Path == "":
 		return []core.NodeID{s.id()}, nil
 	case s.String("peers") != "":
-		return nil, exit.Usagef("--id is missing: --peers lists the other nodes of one node; a file " +
-			"that all nodes share lists them in its section [nodes]")
+		return nil, about(exit.Usagef("--id is missing: --peers lists the other nodes of one node; a "+
+			"file that all nodes share lists them in its section [nodes]"), "peers")
 	}
 	members, err := s.idsIn("join")
 	if err != nil {
@@ -103,7 +103,7 @@ func (s *settings) idsIn(flag string) (ids []core.NodeID, _ error) {
 			return nil, err
 		}
 		if slices.Contains(ids, id) {
-			return nil, exit.Usagef("--%s: node %d is listed twice", flag, id)
+			return nil, badFlag(flag, ": node %d is listed twice", id)
 		}
 		ids = append(ids, id)
 	}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
@@ -19,7 +18,7 @@ func (s *settings) addDiscovery(config *server.Config) error {
 	case !isSet:
 		d.ReplaceAfter = 0 // votes and replicas have different defaults
 	case d.ReplaceAfter < 0:
-		return exit.Usagef("--replace-after must not be negative, got %v", d.ReplaceAfter)
+		return badFlag("replace-after", " must not be negative, got %v", d.ReplaceAfter)
 	case d.ReplaceAfter == 0:
 		d.ReplaceAfter = -1 // zero is the default
 	}

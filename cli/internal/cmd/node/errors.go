@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"strings"
@@ -13,22 +14,36 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// flagError is an error of the configuration whose text names flags.
+// flagError is an error about the values of flags.
 type flagError struct {
 	error
-	text string
+	text  string
+	flags []string // without hyphens
 }
 
 func (e *flagError) Error() string { return e.text }
 func (e *flagError) Unwrap() error { return e.error }
+
+// about returns err, which is not nil, as an error about some flags.
+func about(err error, flags ...string) error { return &flagError{err, err.Error(), flags} }
+
+// badFlag returns an exit.ErrUsage whose message is a flag and then the format.
+func badFlag(flag, format string, args ...any) error {
+	return about(exit.Usagef("--%s%w", flag, fmt.Errorf(format, args...)), flag)
+}
 
 // ExitError marks an error of package server with its exit code. An error of the configuration then
 // names flags, not fields.
 func ExitError(err error) error {
 	var invalid *server.ConfigError
 	if errors.As(err, &invalid) {
-		text := strings.Replace(err.Error(), invalid.Error(), invalid.Text(flagOf), 1)
-		return exit.Mark(&flagError{err, text}, exit.ErrUsage)
+		var flags []string
+		text := invalid.Text(func(f server.Field) string {
+			flags = append(flags, flagNames[f])
+			return flagOf(f)
+		})
+		text = strings.Replace(err.Error(), invalid.Error(), text, 1)
+		return exit.Mark(&flagError{err, text, flags}, exit.ErrUsage)
 	}
 	var script *scripting.ScriptError
 	if errors.As(err, &script) || errors.Is(err, scripting.ErrLanguage) ||

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/config/configfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
@@ -233,16 +233,16 @@ func (s *settings) checkID() error {
 		}
 		ids = append(ids, fmt.Sprint(n.ID))
 	}
-	list := strings.Join(ids, ", ")
+	list := english.WordSeries(ids, "and")
 	switch {
 	case len(ids) == 0 || s.discovers():
 		return nil
 	case s.id() == 0:
-		return exit.Usagef("--id is missing: choose one of the nodes %s in %s", list, s.file.Path)
+		return badFlag("id", " is missing: choose one of the nodes %s in %s", list, s.file.Path)
 	case s.namesPeers():
 		return nil
 	}
-	return exit.Usagef("--id is %d, but %s has the nodes %s; add it to [nodes], and use --join to "+
+	return badFlag("id", " is %d, but %s has the nodes %s; add it to [nodes], and use --join to "+
 		"join them",
 		s.id(), s.file.Path, list)
 }

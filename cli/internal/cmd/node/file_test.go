@@ -144,7 +144,7 @@ func TestGatewayTakesTLSWithTheEndpointsOfTheFile(t *testing.T) {
 
 func TestSharedFileNeedsAnID(t *testing.T) {
 	saved(t, shared)
-	want := "--id is missing: choose one of the nodes 1, 2 in c.ini"
+	want := "--id is missing: choose one of the nodes 1 and 2 in c.ini"
 	if _, code, text := run(t, "--config c.ini"); code != exit.Usage || !strings.Contains(text, want) {
 		t.Errorf("got code %d, %s, want %s", code, text, want)
 	}

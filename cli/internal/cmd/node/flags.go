@@ -13,7 +13,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/config/tlsflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server"
@@ -216,10 +215,10 @@ func checkUnusedTLS(c *cli.Context, config server.Config) error {
 		})
 		for _, option := range []string{"tls.cert", "tls.key", "tls.ca"} {
 			if name := pluginflags.Name(p.Kind, p.Name, option); !runs && c.String(name) != "" {
-				return exit.Usagef("--%s is for transport %s only, and transport %s would run without TLS; "+
+				return badFlag(name, " is for transport %s only, and transport %s would run without TLS; "+
 					"use --transport.tls.cert, .key and .ca, which serve all transports, or turn TLS off with "+
 					"--transport.tls.mode off",
-					name, p.Name, config.Transports[plain].Name)
+					p.Name, config.Transports[plain].Name)
 			}
 		}
 	}

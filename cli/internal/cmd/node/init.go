@@ -19,7 +19,7 @@ import (
 const initTimeout = time.Minute
 
 // initCommand returns the command that forms a cluster of the nodes that wait with --discover.
-func (o Options) initCommand(name string) *cli.Command {
+func (o Options) initCommand() *cli.Command {
 	return &cli.Command{
 		Name: "init", Usage: "form a new cluster of the nodes that wait with --discover",
 		Description: "Run it once, on any one host, with the configuration of the node there. It\n" +
@@ -27,8 +27,8 @@ func (o Options) initCommand(name string) *cli.Command {
 			"data. It returns when the cluster serves clients.\n\n" +
 			"Never run it from a start script: nodes whose volumes are not mounted look like new\n" +
 			"ones. To begin with a backup, run tidelock restore in its place.\n\n" +
-			"  " + name + " init --config tidelock.ini\n" +
-			"  " + name + " init --discover 127.0.0.1,127.0.0.2,127.0.0.3",
+			"  tidelock node init --config tidelock.ini\n" +
+			"  tidelock node init --discover 127.0.0.1,127.0.0.2,127.0.0.3",
 		Flags: append(Flags(), program.OutputFlag(), &cli.DurationFlag{
 			Name: "timeout", Value: initTimeout, Usage: "`TIME` to wait for the cluster to form",
 		}),

@@ -3,8 +3,6 @@ package node
 import (
 	"io"
 	"log/slog"
-
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // newLogger returns the logger of a node. The level is debug, info, warn or error, the format text
@@ -21,7 +19,7 @@ func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 	case "error":
 		options.Level = slog.LevelError
 	default:
-		return nil, exit.Usagef("--log-level is %q, want debug, info, warn or error", level)
+		return nil, badFlag("log-level", " is %q, want debug, info, warn or error", level)
 	}
 	switch format {
 	case "", "text":
@@ -29,7 +27,7 @@ func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 	case "json":
 		return slog.New(slog.NewJSONHandler(w, &options)), nil
 	}
-	return nil, exit.Usagef("--log-format is %q, want text or json", format)
+	return nil, badFlag("log-format", " is %q, want text or json", format)
 }
 
 // nameFlags makes errors of the configuration name flags in the log, too.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
@@ -17,7 +16,7 @@ const minMemoryLimit = 64 << 20
 func memoryLimit(c *cli.Context) (int64, error) {
 	limit, err := bytesOf(c, "memory-limit")
 	if err == nil && limit != 0 && limit < minMemoryLimit {
-		err = exit.Usagef("--memory-limit is %v, want at least %v", plugins.Bytes(limit),
+		err = badFlag("memory-limit", " is %v, want at least %v", plugins.Bytes(limit),
 			plugins.Bytes(minMemoryLimit))
 	}
 	return limit, err

@@ -1,10 +1,11 @@
-// Package node is the command that runs a node.
+// Package node is the command tidelock node, with node init and node config. It turns flags,
+// environment variables and the configuration file into a server.Config, and runs the node. The
+// gateway, and commands that prepare a data directory, take their flags from here.
 package node
 
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -33,25 +34,21 @@ func New(name string, s program.Streams) *cli.Command {
 
 // Command returns the command with these options.
 func (o Options) Command(name string) *cli.Command {
-	typed := name // in examples
-	if name == "node" {
-		typed = "tidelock node"
-	}
 	return &cli.Command{
 		Name: name, Usage: "run a node of a cluster",
 		Description: "Runs a node until SIGINT or SIGTERM. By default, node N listens for peers on\n" +
 			"port 9000+N and for clients on port 8100+N. With --discover and no --id, these\n" +
 			"ports are 9001 and 8101, and discovery uses port 9000.\n\n" +
-			"  " + typed + " --config tidelock.ini --discover db.example.org    (on every host)\n" +
-			"  " + typed + " init --config tidelock.ini    (once, to form that cluster)\n" +
-			"  " + typed + " --id 1 --peers 2,3\n" +
-			"  " + typed + " --id 1 --peers 2=b:9002,3=c:9003 --bind 0.0.0.0 --advertise a:9001\n" +
-			"  " + typed + " --id 1 --script bank.lua --store.wal.segment 16MiB\n" +
-			"  " + typed + " --id 4 --join 1,2,3    (after tidelock cluster add 4 ADDRESS)\n" +
-			"  " + typed + " --id 1 --config config.ini    (with the nodes and flags of the file)\n\n" +
+			"  tidelock node --config tidelock.ini --discover db.example.org    (on every host)\n" +
+			"  tidelock node init --config tidelock.ini    (once, to form that cluster)\n" +
+			"  tidelock node --id 1 --peers 2,3\n" +
+			"  tidelock node --id 1 --peers 2=b:9002,3=c:9003 --bind 0.0.0.0 --advertise a:9001\n" +
+			"  tidelock node --id 1 --script bank.lua --store.wal.segment 16MiB\n" +
+			"  tidelock node --id 4 --join 1,2,3    (after tidelock cluster add 4 ADDRESS)\n" +
+			"  tidelock node --id 1 --config config.ini    (with the nodes and flags of the file)\n\n" +
 			"--peers and --join are only used while the data directory is empty. After that, the\n" +
 			"membership comes from the log.",
-		Flags: Flags(), Subcommands: []*cli.Command{o.initCommand(typed), o.configCommand(typed)},
+		Flags: Flags(), Subcommands: []*cli.Command{o.initCommand(), o.configCommand()},
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {
 				return exit.Usagef("%s: unexpected argument %q; quote lists that have spaces", name,
@@ -69,8 +66,8 @@ func (o Options) config(c *settings) (server.Config, error) {
 	}
 	list, join := args.List(c.String("peers")), args.List(c.String("join"))
 	if list != "" && join != "" {
-		return server.Config{}, exit.Usagef("--peers starts a cluster and --join joins one; use only " +
-			"one of them")
+		return server.Config{}, about(exit.Usagef("--peers starts a cluster and --join joins one; use "+
+			"only one of them"), "peers", "join")
 	}
 	peers, err := parsePeers(list+join, args.List(c.String("peer-apis")), join != "")
 	if err != nil {
@@ -106,11 +103,11 @@ func (o Options) config(c *settings) (server.Config, error) {
 	warnOfBytes(log, config.Machine.Options["script"])
 	for _, name := range []string{"tick", "heartbeat", "election", "history"} {
 		if d := c.Duration(name); d < 0 {
-			return config, exit.Usagef("--%s must not be negative, got %v", name, d)
+			return config, badFlag(name, " must not be negative, got %v", d)
 		}
 	}
 	if procs := c.Int("procs"); procs < 0 {
-		return config, exit.Usagef("--procs must not be negative, got %d", procs)
+		return config, badFlag("procs", " must not be negative, got %d", procs)
 	}
 	if err := c.addDisk(&config); err != nil {
 		return config, err
@@ -119,7 +116,7 @@ func (o Options) config(c *settings) (server.Config, error) {
 		return config, err
 	}
 	if _, err := monitored.Traces(c.Context); err != nil {
-		return config, err
+		return config, about(err, "trace-endpoint", "trace-ratio")
 	}
 	if err = c.addSections(&config); err == nil {
 		config.Backup, err = parseBackup(c.String("backup"))
@@ -169,7 +166,7 @@ func bytesOf(c *cli.Context, flag string) (int64, error) {
 	var size plugins.Bytes
 	if text := c.String(flag); text != "" {
 		if err := size.UnmarshalText([]byte(text)); err != nil {
-			return 0, exit.Mark(fmt.Errorf("--%s: %w, got %q", flag, err, text), exit.ErrUsage)
+			return 0, badFlag(flag, ": %w, got %q", err, text)
 		}
 	}
 	return int64(size), nil

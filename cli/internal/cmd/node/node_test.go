@@ -151,8 +151,8 @@ func TestTraceIsSeenUnlessALevelIsChosen(t *testing.T) {
 func TestLinesThatCannotBe(t *testing.T) {
 	const noID = "is not the id of a node; write ID=HOST:PORT, such as 2=127.0.0.1:9002"
 	for line, want := range map[string]string{
-		"--id x":                `--id must be a non-negative integer, got "x"`,
-		"--id -1":               `--id must be a non-negative integer, got "-1"`,
+		"--id x":                `--id must be a non-negative integer such as 2, got "x"`,
+		"--id -1":               `--id must be a non-negative integer such as 2, got "-1"`,
 		"--id 1 2":              `raft-node: unexpected argument "2"; quote lists that have spaces`,
 		"--id 1 --peers a":      `--peers: "a" ` + noID,
 		"--id 1 --join a":       `--join: "a" ` + noID,
@@ -166,7 +166,7 @@ func TestLinesThatCannotBe(t *testing.T) {
 			`64MiB or 2GiB, got "lots"`,
 	} {
 		_, code, text := run(t, line)
-		if code != exit.Usage || text != "raft-node: "+want+"\nTry: tidelock node --help\n" {
+		if code != exit.Usage || text != "raft-node: "+want+"\nTry: raft-node --help\n" {
 			t.Errorf("%s: got code %d, %s\nwant %s", line, code, text, want)
 		}
 	}

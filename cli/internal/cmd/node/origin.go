@@ -1,40 +1,41 @@
 package node
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
 
-// mention matches a flag, or an option of a plugin, in a message. These are names and not wording:
-// explain locates those that the user reads, also in the errors of plugins from other modules.
-var mention = quote.Pattern(`--([a-z][a-z0-9.-]*[a-z0-9])` +
-	`|(transport|store|machine|api) ([\w-]+): option ([\w.-]+)`)
-
-// flagsIn returns the flags that an error is about.
-func flagsIn(err error) (names []string) {
-	if unknown, ok := errors.AsType[*plugins.UnknownError](err); ok {
-		names = append(names, string(unknown.Kind))
+// flagsOf returns the flags that an error is about.
+func (s *settings) flagsOf(err error) (names []string) {
+	if e, ok := errors.AsType[*flagError](err); ok {
+		names = append(names, e.flags...)
 	}
-	for _, m := range mention().FindAllStringSubmatch(err.Error(), -1) {
-		names = append(names, cmp.Or(m[1], strings.Join(m[2:], ".")))
+	if e, ok := errors.AsType[*plugins.UnknownError](err); ok {
+		names = append(names, string(e.Kind))
+	}
+	if e, ok := errors.AsType[*plugins.OptionError](err); ok { // it has no field for the plugin
+		for _, name := range slices.Sorted(maps.Keys(s.origins)) {
+			if strings.HasSuffix(name, "."+e.Name) && (e.Value == "" || e.Value == s.String(name)) {
+				names = append(names, name)
+			}
+		}
 	}
 	return names
 }
 
-// explain adds to an error of usage where the file sets the flags that it names.
+// explain adds to an error of usage where the file sets the flags that it is about.
 func (s *settings) explain(err error) error {
 	if exit.Of(err) != exit.Usage || s.file.Path == "" {
 		return err
 	}
 	var locations []string
-	for _, name := range flagsIn(err) {
+	for _, name := range s.flagsOf(err) {
 		location := s.origins[name].location
 		if text := name + ": " + location; strings.HasPrefix(location, s.file.Path+":") &&
 			!slices.Contains(locations, text) {

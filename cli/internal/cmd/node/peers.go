@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server"
@@ -38,9 +37,9 @@ func parsePeers(list, apis string, joins bool) ([]server.Peer, error) {
 		case i < 0 && joins:
 			continue
 		case i < 0:
-			return nil, exit.Usagef("--peer-apis: node %d is not one of --peers", id)
+			return nil, badFlag("peer-apis", ": node %d is not one of --peers", id)
 		case address == "":
-			return nil, exit.Usagef("--peer-apis: %q has no address, want id=host:port", part)
+			return nil, badFlag("peer-apis", ": %q has no address, want id=host:port", part)
 		}
 		peers[i].API = address
 	}
@@ -58,11 +57,10 @@ func parsePeer(flag, part string) (core.NodeID, string, error) {
 	text, address, found := strings.Cut(strings.TrimSpace(part), "=")
 	id, err := args.Node(text)
 	if err != nil {
-		return 0, "", exit.Usagef("--%s: %w; write ID=HOST:PORT, such as %s", flag, err,
-			examplePeer(flag))
+		return 0, "", badFlag(flag, ": %w; write ID=HOST:PORT, such as %s", err, examplePeer(flag))
 	}
 	if found && address == "" {
-		return 0, "", exit.Usagef(`--%s: "" is not host:port`, flag)
+		return 0, "", badFlag(flag, `: "" is not host:port`)
 	}
 	return id, address, nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/config/configfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -53,7 +52,7 @@ func (s *settings) routes() (c server.Routes, err error) {
 	for _, item := range items(s.String("routes.hosts")) {
 		host, machine, ok := strings.Cut(item, "=")
 		if host = strings.ToLower(host); !ok || c.Hosts[host] != "" {
-			return c, exit.Usagef("--routes.hosts must have host=machine, each host once, got %q", item)
+			return c, badFlag("routes.hosts", " must have host=machine, each host once, got %q", item)
 		}
 		if c.Hosts == nil {
 			c.Hosts = map[string]string{}
@@ -78,7 +77,7 @@ func parseRate(list string) (r server.RouteRate, _ error) {
 			n = -1
 		}
 		if fields[name] == nil || number != "off" && (err != nil || n < 1 || n > maxRate) {
-			return r, exit.Usagef("--routes.rate must have commands, queries, host or webhooks, each with "+
+			return r, badFlag("routes.rate", " must have commands, queries, host or webhooks, each with "+
 				"=off or a number from 1 to %d, as in host=50; got %q", maxRate, item)
 		}
 		*fields[name] = n
