@@ -139,7 +139,7 @@ func TestTopHelpBeginsWithTheFirstSteps(t *testing.T) {
 			t.Errorf("the help does not name the command %s", c.Name)
 		}
 	}
-	const backup = "raft-client cluster snapshot save --all FILE   # a backup"
+	const backup = "tidelock cluster snapshot save --all FILE   # a backup"
 	if text := output(t, exit.OK, "raft-client", "--help"); !strings.Contains(text, backup) {
 		t.Errorf("the help lacks %q:\n%s", backup, text)
 	}
@@ -176,6 +176,14 @@ func TestTidelockHasEveryCommandOfItsLinksAndNamesNoLink(t *testing.T) {
 	for _, c := range program.Walk(all[0]) {
 		if line := link.FindString(help(t, c.Path...)); line != "" {
 			t.Errorf("%s: %s", c.Path, line)
+		}
+	}
+}
+
+func TestExamplesOfTheLinksNameTidelock(t *testing.T) {
+	for _, c := range program.Walk(programs()[1:]...) {
+		if strings.Contains(c.Description, c.Path[0]) {
+			t.Errorf("%s:\n%s", c.Path, c.Description)
 		}
 	}
 }

@@ -24,10 +24,10 @@ func TestNothingLeadsToDefaultSilently(t *testing.T) {
 		{"", "--endpoints a:1", "warning: using the machine default, not a"},
 		{"", "--endpoints a:1 --on-machine default", "[RAFT_ON_MACHINE=default]"},
 		{"", "--on-machine a --on-machine b", "probe: --on-machine is repeated"},
-		{"", "--machine a", "probe: unknown flag --machine; did you mean --on-machine?"},
+		{"", "--machine a", "probe: unknown flag --machine; flags: "},
 		{"RAFT_ON_MACHINE=", "", "probe: RAFT_ON_MACHINE is empty"},
 		{"RAFT_ON_MACHINE=", "--on-machine b", "[RAFT_ON_MACHINE=b]"},
-		{"RAFT_ON_MACHINE=b\r\n", "", "[RAFT_ON_MACHINE=b]"},
+		{"RAFT_ON_MACHINE=b\r\n", "", "probe: RAFT_ON_MACHINE ends with a line break"},
 		{"RAFT_MACHINE=a", "--context none", "warning: using the machine default: RAFT_MACHINE"},
 		{"RAFT_MACHINE=lua", "--context none", "[]"},
 	} {

@@ -85,7 +85,6 @@ func TestEnvironmentWinsOverTheFlagsOfLock(t *testing.T) {
 		{data, "--endpoints l:1 --user u --password-file secret", "--endpoints d:1", atData},
 		{data, "--endpoints l:1 --cluster locks", "--endpoints d:1", atData},
 		{data + "RAFT_TOKEN=own", toLocks, "--endpoints d:1 --token-file own", atData},
-		{"RAFT_ENDPOINTS=d:1\r", toLocks, "--endpoints d:1", atData},
 		{"RAFT_CONTEXT=data", "--context locks", "--context data", atData + " (context data)"},
 		{"RAFT_CONTEXT=data", toLocks, "--context data", atData},
 		{"RAFT_CONTEXT=shop", "--context locks", "--context shop", "the machine shop of " + atData},

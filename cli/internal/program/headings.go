@@ -94,9 +94,7 @@ func printHelp(w io.Writer, template string, command any) {
 	if _, ok := w.(fullHelp); ok {
 		functions = map[string]any{"commands": listCommands, "flags": listFlags}
 	}
-	var text strings.Builder
-	cli.HelpPrinterCustom(&text, template, command, functions)
-	fmt.Fprint(w, text.String()) // in one write, because Advice must see commands that span lines
+	cli.HelpPrinterCustom(w, template, command, functions)
 }
 
 // entry is a line of a list in --help.

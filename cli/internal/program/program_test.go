@@ -53,6 +53,7 @@ func TestRun(t *testing.T) {
 	}{
 		{"echo a b", exit.OK, "1 [a b]", ""},
 		{"echo a --times 3 -7", exit.OK, "3 [a -7]", ""},
+		{"echo a --times 010", exit.OK, "10 [a]", ""},
 		{"echo help", exit.OK, "1 [help]", ""},
 		{"echo h", exit.OK, "1 [h]", ""},
 		{"echo times --times 3", exit.OK, "3 [times]", ""},
@@ -66,7 +67,7 @@ func TestRun(t *testing.T) {
 		{"echo fail", exit.Failed, "", "p: EOF\n"},
 		{"echo quiet", exit.Refused, "", ""},
 		{"echo --times x", exit.Usage, "",
-			"p: --times must be an integer, got \"x\"\nTry: p echo --help\n"},
+			"p: --times must be an integer such as 1000, got \"x\"\nTry: p echo --help\n"},
 		{"ehco", exit.Usage, "", "p: unknown command \"ehco\"; did you mean p echo?\nTry: p --help\n"},
 	} {
 		t.Run(c.line, func(t *testing.T) {
@@ -100,10 +101,8 @@ func TestEnvironmentIsChecked(t *testing.T) {
 	}
 }
 
-// TestEnvironmentIsReadAsPeopleWriteIt has a value that the library refuses, and one that it parses
-// as octal.
-func TestEnvironmentIsReadAsPeopleWriteIt(t *testing.T) {
-	for text, want := range map[string]string{" 3 ": "3 [a]", "010": "10 [a]"} {
+func TestEnvironmentIsDecimal(t *testing.T) {
+	for text, want := range map[string]string{"08": "8 [a]", "010": "10 [a]"} {
 		t.Setenv("ECHO_TIMES", text)
 		var out, err strings.Builder
 		s := Streams{Out: &out, Err: &err}

@@ -20,7 +20,7 @@ func Report(w io.Writer, c *cli.Context, err error) {
 	if len(words) == 0 {
 		words = []string{c.App.Name}
 	}
-	report(w, words, err, c.App.Metadata[proseKey] == true)
+	report(w, words, err, invocationOf(c).isProse)
 }
 
 // report prints the error of a sorted command line.

@@ -1,4 +1,5 @@
-// Package client is the group of commands for running clusters.
+// Package client lists the commands that send requests to a running cluster. They are commands of
+// tidelock, and all that the link raft-client has.
 package client
 
 import (

@@ -12,26 +12,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 )
 
-func TestExamplesNameTheProgramOfThePage(t *testing.T) {
-	dir, get := t.TempDir(), &cli.Command{Name: "get", Description: "  tidelock get x"}
-	group := &cli.Command{Name: "client", Hidden: true, Subcommands: []*cli.Command{get}}
-	if err := run(Options{program.Streams{Out: io.Discard}, dir, "v1", []*cli.Command{
-		{Name: "p", Subcommands: []*cli.Command{get, group}},
-		{Name: "raft-client", Subcommands: []*cli.Command{get}},
-	}}); err != nil {
-		t.Fatal(err)
-	}
-	for file, want := range map[string]string{
-		"p-get.1": "  p get x", "p-client-get.1": "  p get x",
-		"raft-client-get.1": `  raft\-client get x`,
-	} {
-		got, err := os.ReadFile(filepath.Join(dir, file))
-		if err != nil || !strings.Contains(string(got), want) {
-			t.Errorf("%s: %v, got\n%s\nwant in it\n%s", file, err, got, want)
-		}
-	}
-}
-
 func TestEachCommandHasAPage(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "man1")
 	err := run(Options{program.Streams{Out: io.Discard}, dir, "v1", []*cli.Command{{

@@ -3,6 +3,9 @@
 // The library that parses flags stops at the first argument that is not a flag. So this package
 // sorts the words first: the path of subcommands, the flags, a double hyphen, the arguments. The
 // errors for unknown commands and flags suggest similar ones, or else list the known ones.
+//
+// Value checks the value of a flag, whether it comes from the command line, the environment or the
+// configuration file.
 package args
 
 import (
@@ -14,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/scripting/plain"
 )
 
 // sorter sorts the words of a command line.
@@ -71,8 +75,7 @@ func Read(
 // take sorts all words but the first.
 func (s *sorter) take(words []string) error {
 	for i := 1; i < len(words); i++ {
-		word := s.withHyphens(words[i])
-		switch {
+		switch word := words[i]; {
 		case word == "--":
 			s.rest = append(s.rest, words[i+1:]...)
 			i = len(words)
@@ -85,6 +88,9 @@ func (s *sorter) take(words []string) error {
 				g.value, g.hasValue = words[i], true
 			}
 			s.given = append(s.given, g)
+		case s.isDashedFlag(word):
+			return exit.Usagef("%s begins with a typographic dash; write --%s, or put -- before it if it "+
+				"is an argument", word, strings.TrimLeftFunc(word, isDash))
 		default:
 			if err := s.word(word); err != nil {
 				return err
@@ -94,14 +100,14 @@ func (s *sorter) take(words []string) error {
 	return nil
 }
 
-// withHyphens replaces a dash before the name of a flag by two hyphens: word processors write it.
-func (s *sorter) withHyphens(word string) string {
-	name := strings.TrimLeft(word, "‐‑‒–—−")
-	if key, _, _ := strings.Cut(name, "="); name == word || find(s.command.Flags, key) == nil {
-		return word
-	}
-	return "--" + name
+// isDashedFlag reports whether a word is a flag whose hyphens a word processor has made a dash. It
+// would pass for an argument.
+func (s *sorter) isDashedFlag(word string) bool {
+	rest := strings.TrimLeftFunc(word, isDash)
+	return rest != word && find(s.called.Flags, parse(rest).name) != nil
 }
+
+func isDash(c rune) bool { return c == '-' || plain.IsDash(c) }
 
 func isFlag(word string) bool {
 	if !strings.HasPrefix(word, "-") || word == "-" {

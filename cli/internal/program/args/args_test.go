@@ -35,7 +35,7 @@ func TestWordsAreSorted(t *testing.T) {
 		{"put x 2 --target 3", "put --target=3 -- x 2"},
 		{"put x --target=3 2", "put --target=3 -- x 2"},
 		{"put -t 3 x 2", "put --target=3 -- x 2"},
-		{"put x 2 —target 3", "put --target=3 -- x 2"},
+		{"put x -- —target", "put -- x —target"},
 		{"put x —2", "put -- x —2"},
 		{"--target 3 put x 2", "put --target=3 -- x 2"},
 		{"get x --stale", "get --stale -- x"},
@@ -79,6 +79,8 @@ func TestUnsortableWordsAreUsageErrors(t *testing.T) {
 		{"node cnofig", `unknown command "cnofig"; did you mean prog node config?`},
 		{"--targt 3 put x", "unknown flag --targt; did you mean --target?"},
 		{"cluster x", `unknown command "x"; commands: add`},
+		{"put x 2 —target=3", "—target=3 begins with a typographic dash; write --target=3, or put -- " +
+			"before it if it is an argument"},
 		{"put x --target", "--target needs a value"},
 		{"put x --colour red", "unknown flag --colour of put; flags: --target"},
 		{"put x -6FIt", "unknown flag --6FIt of put; if it is an argument, put -- before it"},

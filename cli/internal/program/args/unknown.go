@@ -41,7 +41,7 @@ func (s *sorter) unknownCommand(word string) error {
 }
 
 // commandsLike returns the command lines that a user may have meant by a word. It tries the word
-// itself at a deeper level, then as a flag, and then similar words at this level and below.
+// itself at a deeper level, then as a flag, and then similar words at this level.
 func (s *sorter) commandsLike(word string) []string {
 	here := strings.Join(append([]string{s.program}, s.path...), " ")
 	below, beside := map[string][]string{}, map[string][]string{}
@@ -61,10 +61,7 @@ func (s *sorter) commandsLike(word string) []string {
 	if find(s.command.Flags, word) != nil {
 		return []string{here + " --" + word}
 	}
-	if lines := similar(word, beside); lines != nil {
-		return lines
-	}
-	return similar(word, below)
+	return similar(word, beside)
 }
 
 // addCommands adds the command lines of the visible commands below c, by their names.

@@ -13,69 +13,57 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// Value returns the value of a flag in the form that the library parses. where names the flag or
-// the environment variable in the error.
-func Value(f cli.Flag, where, text string) (string, error) {
-	value, ok, want := text, true, ""
-	switch f.(type) {
+// Value returns the value of a flag in the form that the library parses. Integers are decimal, and
+// lose their leading zeros, because the library would read 010 as 8. where names the flag or the
+// environment variable in the error.
+func Value(f cli.Flag, where, text string) (value string, err error) {
+	value, want := text, ""
+	switch f := f.(type) {
 	case *cli.DurationFlag:
-		value, ok = duration(text)
+		_, err = time.ParseDuration(text)
 		want = "a duration such as 500ms or 10s"
 	case *cli.IntFlag, *cli.Int64Flag:
-		value, ok = integer(text)
-		want = "an integer"
-	case *cli.UintFlag, *cli.Uint64Flag:
-		value, ok = integer(withoutNode(f, text))
-		ok = ok && !strings.HasPrefix(value, "-")
-		want = "a non-negative integer"
+		value, err = decimal(text)
+		want = "an integer such as 1000"
+	case *cli.IntSliceFlag:
+		value, err = decimal(strings.Split(List(text), ",")...)
+		want = "a list of integers such as 1,64"
+	case *cli.Uint64Flag:
+		value, err = unsigned(f, text)
+		want = "a non-negative integer such as 2"
+	case *cli.Float64Flag:
+		_, err = strconv.ParseFloat(text, 64)
+		want = "a number such as 1.5"
 	case *cli.BoolFlag:
-		value, ok = truth(text)
+		_, err = strconv.ParseBool(text)
 		want = "true or false"
 	}
-	if !ok {
+	if err != nil {
 		return "", exit.Usagef("%s must be %s, got %q", where, want, text)
 	}
 	return value, nil
 }
 
-// names maps the names of units to those of package time.
-var names = strings.NewReplacer("milliseconds", "ms", "millisecond", "ms", "msec", "ms",
-	"seconds", "s", "second", "s", "secs", "s", "sec", "s",
-	"minutes", "m", "minute", "m", "mins", "m", "min", "m",
-	"hours", "h", "hour", "h", "hrs", "h", "hr", "h")
-
-func duration(text string) (string, bool) {
-	value := names.Replace(strings.ToLower(withoutBlanks(text)))
-	_, err := time.ParseDuration(value)
-	return value, err == nil
+// decimal returns integers without leading zeros, separated by commas.
+func decimal(numbers ...string) (string, error) {
+	for i, text := range numbers {
+		n, err := strconv.ParseInt(text, 10, 64)
+		if err != nil {
+			return "", err
+		}
+		numbers[i] = strconv.FormatInt(n, 10)
+	}
+	return strings.Join(numbers, ","), nil
 }
 
-// integer parses a decimal number with leading zeros, so 010 is ten, or any integer literal of Go.
-// Underscores may group digits. Commas and points may not: depending on the country, 1.000 is one
-// or a thousand.
-func integer(text string) (string, bool) {
-	value := strings.TrimSpace(text)
-	sign := ""
-	if strings.HasPrefix(value, "-") || strings.HasPrefix(value, "+") {
-		sign, value = strings.Trim(value[:1], "+"), value[1:]
+// unsigned is decimal for a number without a sign. --id and --target also take the name that JSON
+// has for a node, such as node2.
+func unsigned(f *cli.Uint64Flag, text string) (string, error) {
+	if id, err := Node(text); err == nil && (f.Name == "id" || f.Name == "target") {
+		return strconv.FormatUint(uint64(id), 10), nil
 	}
-	if digits := strings.TrimLeft(value, "0"); value != "" && isDigits(value) {
-		return sign + digits + strings.Repeat("0", max(0, 1-len(digits))), true
-	}
-	n, err := strconv.ParseUint(value, 0, 64)
-	return sign + strconv.FormatUint(n, 10), err == nil
-}
-
-// withoutNode returns 2 for node2 if the flag takes the id of a node.
-func withoutNode(f cli.Flag, text string) string {
-	named, ok := f.(cli.DocGenerationFlag)
-	if !ok || !strings.Contains(named.GetUsage(), "`ID`") {
-		return text
-	}
-	if id, err := Node(text); err == nil {
-		return strconv.FormatUint(uint64(id), 10)
-	}
-	return text
+	n, err := strconv.ParseUint(text, 10, 64)
+	return strconv.FormatUint(n, 10), err
 }
 
 // Node parses the id of a node, 2, or its name in errors and output, node2.
@@ -86,29 +74,6 @@ func Node(text string) (core.NodeID, error) {
 		return 0, fmt.Errorf("%q is not the id of a node", text)
 	}
 	return core.NodeID(id), nil
-}
-
-func isDigits(text string) bool { return strings.Trim(text, "0123456789") == "" }
-
-func truth(text string) (string, bool) {
-	switch value := strings.ToLower(strings.TrimSpace(text)); value {
-	case "yes", "y", "on":
-		return "true", true
-	case "no", "n", "off":
-		return "false", true
-	default:
-		_, err := strconv.ParseBool(value)
-		return value, err == nil
-	}
-}
-
-func withoutBlanks(text string) string {
-	return strings.Map(func(c rune) rune {
-		if unicode.IsSpace(c) {
-			return -1
-		}
-		return c
-	}, text)
 }
 
 // List returns a list with one comma between its elements. In text, commas, semicolons and spaces
@@ -130,61 +95,42 @@ func Address(text string) string {
 	return text
 }
 
-// environment returns flags for the environment variables whose values the library would refuse, or
-// parse differently. It removes a carriage return at the end of a value: files of variables that
-// were saved on Windows have one.
+// environment checks the environment variables of the command. The library then reads them, except
+// for those whose values it would refuse, such as node2. environment returns flags for these.
 func (s *sorter) environment(lookup func(string) (string, bool)) (words []string, err error) {
 	for _, f := range s.command.Flags {
-		named, ok := f.(cli.DocGenerationFlag)
-		if !ok || s.isGiven(f) {
+		variable, text, found := variableOf(f, lookup)
+		switch {
+		case !found:
 			continue
+		case s.isGiven(f): // the library parses the variable all the same
+		case text == "" && f.Names()[0] == OnMachine: // as from a variable of the shell that is not set
+			return nil, exit.Usagef("%s is empty; unset it, or name a machine, such as default", variable)
+		case strings.TrimRight(text, "\r\n") != text:
+			return nil, exit.Usagef("%s ends with a line break, got %q; if it comes from a file, save "+
+				"that with Unix line ends", variable, text)
 		}
-		for _, variable := range named.GetEnvVars() {
-			text, found := lookup(variable)
-			if !found {
-				continue
-			}
-			isMachine := f.Names()[0] == OnMachine
-			if text == "" && isMachine { // as from a variable of the shell that is not set
-				return nil, exit.Usagef("%s is empty; unset it, or name a machine, such as default", variable)
-			}
-			if text == "" {
-				break
-			}
-			value, err := Value(f, variable, strings.TrimRight(text, "\r\n"))
-			if err != nil {
-				return nil, err
-			}
-			if value != text {
-				words = append(words, fmt.Sprintf("--%s=%s", f.Names()[0], value))
-				if !isMachine { // its variable distinguishes it from other flags of that name
-					ignoreVariables(f)
-				}
-			}
-			break
+		value, err := Value(f, variable, text)
+		if err != nil && text != "" {
+			return nil, err
+		}
+		if id, ok := f.(*cli.Uint64Flag); ok && err == nil && value != text {
+			id.EnvVars, words = nil, append(words, "--"+id.Name+"="+value)
 		}
 	}
 	return words, nil
 }
 
-// ignoreVariables stops the library from reading the environment variables of a flag.
-func ignoreVariables(f cli.Flag) {
-	switch f := f.(type) {
-	case *cli.StringFlag:
-		f.EnvVars = nil
-	case *cli.DurationFlag:
-		f.EnvVars = nil
-	case *cli.IntFlag:
-		f.EnvVars = nil
-	case *cli.Int64Flag:
-		f.EnvVars = nil
-	case *cli.UintFlag:
-		f.EnvVars = nil
-	case *cli.Uint64Flag:
-		f.EnvVars = nil
-	case *cli.BoolFlag:
-		f.EnvVars = nil
+// variableOf returns the first environment variable of a flag that is set, and its value.
+func variableOf(f cli.Flag, lookup func(string) (string, bool)) (name, text string, found bool) {
+	if f, ok := f.(cli.DocGenerationFlag); ok {
+		for _, name := range f.GetEnvVars() {
+			if text, found := lookup(name); found {
+				return name, text, true
+			}
+		}
 	}
+	return "", "", false
 }
 
 // isGiven reports whether a flag is on the command line.

@@ -10,26 +10,31 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
-func TestValuesAsPeopleWriteThem(t *testing.T) {
+func TestValuesAreReadOneWayOrRefused(t *testing.T) {
 	flags := map[string]cli.Flag{
 		"time": &cli.DurationFlag{}, "int": &cli.IntFlag{}, "index": &cli.Uint64Flag{},
-		"id": &cli.Uint64Flag{Usage: "`ID` of a node"}, "switch": &cli.BoolFlag{},
-		"text": &cli.StringFlag{},
+		"id": &cli.Uint64Flag{Name: "id"}, "switch": &cli.BoolFlag{},
+		"text": &cli.StringFlag{}, "ints": &cli.IntSliceFlag{}, "float": &cli.Float64Flag{},
 	}
 	for _, c := range []struct{ flag, text, want string }{
-		{"time", "1m30s", "1m30s"}, {"time", " 10 S", "10s"}, {"time", "500 msec", "500ms"},
-		{"time", "2 minutes", "2m"}, {"time", "1.5 Hours", "1.5h"}, {"time", "0", "0"},
+		{"time", "1m30s", "1m30s"}, {"time", "0", "0"},
+		{"time", "2 minutes", `--x must be a duration such as 500ms or 10s, got "2 minutes"`},
 		{"time", "10", `--x must be a duration such as 500ms or 10s, got "10"`},
 		{"time", "1,5s", `--x must be a duration such as 500ms or 10s, got "1,5s"`},
-		{"int", " 5 ", "5"}, {"int", "+5", "5"}, {"int", "-010", "-10"}, {"int", "000", "0"},
-		{"int", "1_000", "1000"}, {"int", "0x10", "16"},
-		{"int", "1,000", `--x must be an integer, got "1,000"`},
-		{"int", "1.000", `--x must be an integer, got "1.000"`},
-		{"int", "", `--x must be an integer, got ""`},
-		{"id", "08", "8"}, {"id", "-1", `--x must be a non-negative integer, got "-1"`},
-		{"id", "node2", "2"}, {"id", "Node 2", `--x must be a non-negative integer, got "Node 2"`},
-		{"id", "0", "0"}, {"index", "node2", `--x must be a non-negative integer, got "node2"`},
-		{"switch", "Yes", "true"}, {"switch", "off", "false"}, {"switch", "TRUE", "true"},
+		{"int", "+5", "5"}, {"int", "-010", "-10"}, {"int", "000", "0"},
+		{"int", "1_000", `--x must be an integer such as 1000, got "1_000"`},
+		{"int", "0x10", `--x must be an integer such as 1000, got "0x10"`},
+		{"int", "1,000", `--x must be an integer such as 1000, got "1,000"`},
+		{"int", "1.000", `--x must be an integer such as 1000, got "1.000"`},
+		{"int", "", `--x must be an integer such as 1000, got ""`},
+		{"ints", "1, 010 64", "1,10,64"},
+		{"ints", "1,0x10", `--x must be a list of integers such as 1,64, got "1,0x10"`},
+		{"float", "1,5", `--x must be a number such as 1.5, got "1,5"`},
+		{"id", "010", "10"}, {"id", "node2", "2"}, {"id", "0", "0"}, {"index", "010", "10"},
+		{"id", "-1", `--x must be a non-negative integer such as 2, got "-1"`},
+		{"index", "node2", `--x must be a non-negative integer such as 2, got "node2"`},
+		{"switch", "TRUE", "TRUE"}, {"switch", "0", "0"},
+		{"switch", "yes", `--x must be true or false, got "yes"`},
 		{"switch", "maybe", `--x must be true or false, got "maybe"`},
 		{"text", " a ", " a "},
 	} {
@@ -66,9 +71,9 @@ func TestListsAsPeopleWriteThem(t *testing.T) {
 func TestEnvironmentReadsAsTheCommandLine(t *testing.T) {
 	for _, c := range []struct{ words, time, target, want string }{
 		{"get x", "1s", "1", "p get -- x"},
-		{"get x", "1 sec", "010", "p get --timeout=1s --target=10 -- x"},
-		{"get x", "1s\r", "", "p get --timeout=1s -- x"},
-		{"get x --timeout 2s", "1 sec", "", "p get --timeout=2s -- x"},
+		{"get x", "", "node2", "p get --target=2 -- x"},
+		{"get x --timeout 2s", "1s", "", "p get --timeout=2s -- x"},
+		{"get x", "1 sec", "", `T must be a duration such as 500ms or 10s, got "1 sec"`},
 		{"get x", "10", "", `T must be a duration such as 500ms or 10s, got "10"`},
 	} {
 		root := &cli.Command{Subcommands: []*cli.Command{{Name: "get", Flags: []cli.Flag{
@@ -89,10 +94,11 @@ func TestEnvironmentReadsAsTheCommandLine(t *testing.T) {
 	}
 }
 
-func TestTextOfTheEnvironmentEndsBeforeTheLineDoes(t *testing.T) {
+func TestVariableWithALineEndIsRefused(t *testing.T) {
 	root := &cli.Command{Flags: []cli.Flag{&cli.StringFlag{Name: "data", EnvVars: []string{"D"}}}}
-	_, line, err := Read(root, []string{"p"}, func(string) (string, bool) { return "a b\r", true })
-	if got := strings.Join(line, "|"); err != nil || got != "p|--data=a b" {
-		t.Errorf("got %q, %v", got, err)
+	_, _, err := Read(root, []string{"p"}, func(string) (string, bool) { return "a b\r", true })
+	const want = `D ends with a line break, got "a b\r"`
+	if !errors.Is(err, exit.ErrUsage) || !strings.HasPrefix(err.Error(), want) {
+		t.Errorf("got %v, want %s", err, want)
 	}
 }

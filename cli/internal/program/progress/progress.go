@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"golang.org/x/term"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -171,13 +172,8 @@ func (m *Meter) line(now time.Time) string {
 }
 
 func (m *Meter) amount(n int64) string {
-	switch {
-	case m.unit != Bytes || n < 1<<10:
-		return fmt.Sprintf("%d %s", n, m.unit)
-	case n < 1<<20:
-		return fmt.Sprintf("%.1f KiB", float64(n)/(1<<10))
-	case n < 1<<30:
-		return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
+	if m.unit == Bytes {
+		return humanize.IBytes(uint64(max(n, 0)))
 	}
-	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
+	return fmt.Sprintf("%d %s", n, m.unit)
 }
