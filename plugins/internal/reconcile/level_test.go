@@ -17,7 +17,7 @@ type leadingHost struct {
 	asked          []core.RequestKind
 }
 
-func (h *leadingHost) Floor(core.GroupID) access.Floor { return access.Floor{} }
+func (h *leadingHost) Floor(core.GroupID) access.Floor { return access.Floor{History: 1} }
 
 func (h *leadingHost) Status(g core.GroupID) (core.GroupStatus, bool) {
 	if g == core.DefaultGroup {
@@ -62,6 +62,35 @@ func TestGroupWaitsForTheServedLevelAndIsRaisedBeforeItsFloor(t *testing.T) {
 		New(h, Config{Node: 1, Log: slog.New(slog.DiscardHandler)}).Step(0)
 		if got := slices.Compact(h.asked); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got requests of the kinds %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestWantedLeaderThatLacksTheLevelIsNotPreferred(t *testing.T) {
+	const served = core.ServedLevel
+	for level, want := range map[core.FeatureLevel]bool{served - 1: false, served: true} {
+		nodes := []core.NodeID{1, 2}
+		h := &leadingHost{
+			cluster: core.GroupStatus{Group: core.DefaultGroup, FeatureLevel: served},
+			group: core.GroupStatus{
+				Group: 2, Role: "leader", Epoch: 1, FeatureLevel: served, CommitIndex: 5,
+				Members: []core.MemberStatus{
+					{ID: 1, Role: "voter", FeatureLevel: served},
+					{ID: 2, Role: "voter", FeatureLevel: level, Alive: true, Match: 5},
+				},
+			},
+		}
+		h.stored = map[core.GroupID]bool{}
+		h.directory = &directory.Directory{
+			Index: 1, Nodes: []directory.Node{{ID: 1}, {ID: 2}},
+			Groups: []*directory.Group{{
+				ID: 2, State: directory.Ready, Epoch: 1, Settled: 1, Replicas: nodes, Holders: nodes,
+				Leader: 2,
+			}},
+		}
+		New(h, Config{Node: 1, Log: slog.New(slog.DiscardHandler)}).Step(0)
+		if got := slices.Contains(h.asked, core.RequestTransfer); got != want {
+			t.Errorf("level %d: got a transfer %t, want %t", level, got, want)
 		}
 	}
 }
