@@ -83,7 +83,9 @@ const (
 // DiscoveredNode is a node as discovery sees it, or an address at which none answers.
 type DiscoveredNode struct {
 	Address string `json:"address"`         // of the discovery port, or the name that does not resolve
-	Error   string `json:"error,omitempty"` // why nothing answers; the other fields are empty then
+	Error   string `json:"error,omitempty"` // why nothing answers; the fields from State on are empty
+	// TLSFailed says that a missing or wrong shared certificate explains Error.
+	TLSFailed bool `json:"tls_failed,omitempty"`
 
 	State   string    `json:"state,omitempty"`   // such as DiscoveryWaiting
 	Cluster string    `json:"cluster,omitempty"` // the name of its cluster

@@ -152,6 +152,11 @@ func EncodeResumeCalls(history core.HistoryID) []byte {
 	return value.AppendString(encodeCalls(1, "resume"), history.String())
 }
 
+// IsResumeCalls reports whether EncodeResumeCalls has made a command.
+func IsResumeCalls(command []byte) bool {
+	return bytes.HasPrefix(command, encodeCalls(1, "resume"))
+}
+
 // CallsQuery selects calls for EncodeCallsQuery.
 type CallsQuery struct {
 	IsHeld  bool     // list held calls instead of pending ones

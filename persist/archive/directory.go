@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 // A backup of core.DefaultMachine lists the machines of its time, which may be a period ago. So the
@@ -46,12 +47,7 @@ func (s *Scheduler) RunDirectory(
 	ctx = s.logRetries(ctx, nil)
 	var saved core.Index
 	pause := min(s.schedule.Every/4, directoryPause)
-	for wait := pause; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-		}
+	for wait := pause; sleep.For(ctx, wait) == nil; {
 		at, list := current()
 		wait = pause
 		if at <= saved {

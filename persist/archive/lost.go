@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 // A bucket cannot show that it has lost a backup: a mount point without its volume looks like a new
@@ -76,10 +77,7 @@ func (s *Scheduler) RunNotes(ctx context.Context, save func([]Note) error) {
 		case <-s.memory.changed:
 			flush()
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(notesPause):
-		}
+		_ = sleep.For(ctx, notesPause)
 	}
 	if len(s.memory.changed) > 0 {
 		flush()

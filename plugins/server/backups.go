@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
@@ -244,16 +245,14 @@ func (n *Node) catchUp(ctx context.Context, id core.GroupID, w io.Writer) (io.Wr
 			return nil, core.ErrClosed
 		case at != 0 && at <= before.CommitIndex:
 			return nil, fmt.Errorf("this node holds committed entries that the leader lacks: up to %d, "+
-				"and the leader's newest is %d; keep its data, and run raft-client cluster why",
+				"and the leader's newest is %d; keep its data, and run tidelock cluster why",
 				before.CommitIndex, at)
 		case at != 0 && g.AppliedIndex >= at:
 			return &recentBackup{w, at}, nil
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, pause) != nil {
 			return nil, fmt.Errorf("catch up with the leader: entry %d is applied: %w", g.AppliedIndex,
 				ctx.Err())
-		case <-time.After(pause):
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
-	_ "github.com/tidelock-raft/tidelock/transport/api/native" // raft-client needs it
+	_ "github.com/tidelock-raft/tidelock/transport/api/native" // tidelock needs it
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 

@@ -15,9 +15,8 @@
 //	}
 //
 // Start returns the running Node instead, for programs that send it requests. Other programs
-// connect with transport/client or raft-client; the commands of tidelock work on its data
-// directory.
+// connect with transport/client or tidelock, whose other commands work on its data directory.
 //
 // The package changes no process-wide settings. A program that mostly runs a node also calls
-// core/garbage.Tend, as raft-node does.
+// core/garbage.Tend, as tidelock node does.
 package server

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 const (
@@ -154,9 +155,7 @@ func (l *leaderCalls) awaitMachine(ctx context.Context, g core.GroupID) (string,
 		if machine, ok := l.nameOf(g); ok && (l.mayCall == nil || l.mayCall()) {
 			return machine, true
 		}
-		select {
-		case <-time.After(leaderCallRetry):
-		case <-ctx.Done():
+		if sleep.For(ctx, leaderCallRetry) != nil {
 			return "", false
 		}
 	}

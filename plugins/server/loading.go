@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 )
 
@@ -71,5 +73,6 @@ func (l *loading) String() string {
 	if opened == 0 {
 		return "reading the log"
 	}
-	return fmt.Sprintf("loading snapshots, %d of %d MiB", l.read.Load()>>20, opened>>20)
+	return fmt.Sprintf("loading snapshots, %s of %s", humanize.IBytes(uint64(l.read.Load())),
+		humanize.IBytes(uint64(opened)))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/transport/api"
@@ -108,10 +109,8 @@ func (n *Node) Machine(ctx context.Context, name string) (*Node, error) {
 		if !errors.Is(err, core.ErrBusy) && !errors.Is(err, core.ErrNotLeader) {
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, pause) != nil {
 			return nil, fmt.Errorf("%w: %w", ctx.Err(), err)
-		case <-time.After(pause):
 		}
 	}
 	on.machine = &api.Machine{Service: on.service}

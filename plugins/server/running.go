@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
 )
@@ -42,16 +43,12 @@ func logRunning(c *Config, service core.Service, api *clients.Server, joins bool
 // joinsOpenCluster waits until the node is up to date, and reports whether access control is off.
 // It returns false if ctx ends before.
 func joinsOpenCluster(ctx context.Context, status func() core.NodeStatus) bool {
-	for {
-		select {
-		case <-ctx.Done():
-			return false
-		case <-time.After(joinPoll):
-		}
+	for sleep.For(ctx, joinPoll) == nil {
 		if g, _ := status().Group(core.DefaultGroup); isUpToDate(g) {
 			return !status().Access // read again, so the policy is at least as new as the group
 		}
 	}
+	return false
 }
 
 func isUpToDate(g core.GroupStatus) bool {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
@@ -74,10 +75,8 @@ func (p *parts) checkPresent(ctx context.Context) error {
 	if !errors.Is(err, core.ErrCorrupt) {
 		return err
 	}
-	select {
-	case <-ctx.Done():
+	if sleep.For(ctx, removalTime) != nil {
 		return err
-	case <-time.After(removalTime):
 	}
 	removal := p.records.SmallFiles().Removal(err)
 	isCured := func() bool { return p.records.Present() == nil }

@@ -14,7 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
-// sharedFlags returns the flags of raft-node, without hyphens, that a joining node needs as well.
+// sharedFlags returns the flags of tidelock node, without hyphens, that a joining node also needs.
 // It omits defaults, and the script, which the node gets from the log.
 func (c Config) sharedFlags() map[string]string {
 	flags := map[string]string{}

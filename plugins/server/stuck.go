@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 const (
@@ -32,12 +33,7 @@ func (p *parts) watchStop(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	for pause := stopWait; ; pause = stuckPoll {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return
-		}
+	for pause := stopWait; sleep.For(ctx, pause) == nil; pause = stuckPoll {
 		if call := p.replicas.Blocking(); call != "" {
 			p.config.giveUp(fmt.Errorf("server: the node has not stopped within %v: %s has not "+
 				"returned. A machine must not call its own node. Acknowledged writes are durable, and %s "+

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
@@ -56,12 +57,10 @@ func (w *waiting) await(ctx context.Context, err error) (bool, error) {
 	if failed := w.serve(); failed != nil {
 		return false, errors.Join(err, failed)
 	}
-	select {
-	case <-ctx.Done():
+	if sleep.For(ctx, roomPeriod) != nil {
 		return false, err
-	case <-time.After(roomPeriod):
-		return true, nil
 	}
+	return true, nil
 }
 
 // serve opens the ports, unless they are open.

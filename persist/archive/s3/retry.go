@@ -16,6 +16,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
@@ -112,12 +113,10 @@ func (a *attempts) wait(ctx context.Context, failure error) error {
 	archive.NoteRetry(ctx, fmt.Errorf("%s s3://%s: %s", a.verb,
 		path.Join(a.bucket.name, a.bucket.prefix, a.name), describe(failure)))
 	a.pause = min(max(2*a.pause, minPause), maxPause)
-	select {
-	case <-ctx.Done():
+	if sleep.For(ctx, a.pause-rand.N(a.pause/2)) != nil {
 		return a.interrupted(ctx)
-	case <-time.After(a.pause - rand.N(a.pause/2)):
-		return nil
 	}
+	return nil
 }
 
 // interrupted returns the error for an operation whose context has ended.

@@ -84,6 +84,7 @@ func briefMemoryRefusal(c *Command, full *member) *core.Failure {
 		c.machineName(), full.id)}
 }
 
+// inUnits formats a size as the transcripts in testdata record it.
 func inUnits(bytes int64) string {
 	if bytes < 1<<20 {
 		return fmt.Sprint(bytes>>10, " KiB")

@@ -24,6 +24,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -274,7 +275,7 @@ func readLines(path string) (all []fileLine, _ error) {
 	defer file.Close()
 	text, err := io.ReadAll(io.LimitReader(file, maxFile+1))
 	if err == nil && len(text) > maxFile {
-		err = fmt.Errorf("%s is larger than %d KiB", path, maxFile>>10)
+		err = fmt.Errorf("%s is larger than %s", path, humanize.IBytes(maxFile))
 	}
 	if err != nil {
 		return nil, err

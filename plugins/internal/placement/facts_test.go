@@ -31,7 +31,7 @@ func TestReplicasGoWhereThereIsSpace(t *testing.T) {
 	}
 	// Each fits alone, but not all three.
 	if moves, err := Drain(d, factsOf(d, 0, 0, 0, 99, 250), 1); err == nil ||
-		!strings.Contains(err.Error(), "without free capacity: nodes [4 5]. It needs 100 bytes of disk") {
+		!strings.Contains(err.Error(), "without free capacity: nodes [4 5]. It needs 100 B of disk") {
 		t.Errorf("got %v, %v, want an error that names the nodes", moves, err)
 	}
 	if moved := follow(t, d, Rebalance(d, factsOf(d, 0, 0, 0, 99, 150))); moved != 0 {

@@ -29,7 +29,7 @@ func TestReplicasGoWhereThereIsMemory(t *testing.T) {
 	}
 	// Each fits alone, but not all three.
 	if moves, err := Drain(d, using(0, 0, 0, 700, 500), 1); err == nil ||
-		!strings.Contains(err.Error(), "without free capacity: nodes [4 5]. It needs 100 bytes of "+
+		!strings.Contains(err.Error(), "without free capacity: nodes [4 5]. It needs 100 B of "+
 			"memory") {
 		t.Errorf("got %v, %v, want an error that names the nodes", moves, err)
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/internal/capacity"
@@ -315,12 +317,5 @@ func (n *node) figures(need Need) string {
 	return fmt.Sprintf("node %d %s%s, so it can take %s", n.ID, has, bound, inUnits(spare))
 }
 
-func inUnits(bytes int64) string {
-	switch {
-	case bytes < 1<<10:
-		return fmt.Sprint(max(bytes, 0), " bytes")
-	case bytes < 1<<20:
-		return fmt.Sprint(bytes>>10, " KiB")
-	}
-	return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
-}
+// inUnits has three digits, so that what a replica needs differs from what a node can take.
+func inUnits(bytes int64) string { return humanize.IBytesN(uint64(max(bytes, 0)), 3) }

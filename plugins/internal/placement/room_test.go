@@ -87,7 +87,7 @@ func TestEmptyMachinesDoNotTakeANodeBeyondItsLimit(t *testing.T) {
 		t.Errorf("on a full node: %v", err)
 	}
 	o.MemoryUsed++
-	const want = "needs 1.0 MiB of memory, but node 1 uses 864.0 MiB of its 960.0 MiB"
+	const want = "needs 1.00 MiB of memory, but node 1 uses 864 MiB of its 960 MiB"
 	if _, _, err := New(d, offering(o), 1, Need{}); !strings.Contains(fmt.Sprint(err), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}
@@ -106,11 +106,11 @@ func TestRefusalHasTheFigures(t *testing.T) {
 	d, o := hosting(1, []core.NodeID{1}), holding(0, 320)
 	o.RoomBytes, o.GrowthBytes = 500*mib, 300*mib
 	for want, need := range map[string]Need{
-		"needs 300.0 MiB of memory, but node 1 uses 320.0 MiB of its 960.0 MiB of memory, and its " +
-			"other machines stop growing at 600.0 MiB, so it can take 250.0 MiB. Give the nodes more " +
+		"needs 300 MiB of memory, but node 1 uses 320 MiB of its 960 MiB of memory, and its " +
+			"other machines stop growing at 600 MiB, so it can take 250 MiB. Give the nodes more " +
 			"memory": {Memory: 300 * mib},
-		"needs 201.0 MiB of disk, but node 1 has 500.0 MiB free on its disk beyond the reserve, and " +
-			"its other machines stop growing below 300.0 MiB, so it can take 200.0 MiB. Give the nodes " +
+		"needs 201 MiB of disk, but node 1 has 500 MiB free on its disk beyond the reserve, and " +
+			"its other machines stop growing below 300 MiB, so it can take 200 MiB. Give the nodes " +
 			"more disk space": {Bytes: 201 * mib},
 	} {
 		if _, _, err := New(d, offering(o), 1, need); !strings.Contains(fmt.Sprint(err), want) {
@@ -159,7 +159,7 @@ func TestMovesAvoidNodesWhoseMachinesWouldStop(t *testing.T) {
 	crowded := holding(0, 0, 320)
 	delete(crowded.Held, 2)
 	f := offering(holding(0, 320), holding(0, 320), holding(0, 320), crowded)
-	if moves, err := Drain(d, f, 1); !strings.Contains(fmt.Sprint(err), "node 4 uses 320.0 MiB") {
+	if moves, err := Drain(d, f, 1); !strings.Contains(fmt.Sprint(err), "node 4 uses 320 MiB") {
 		t.Errorf("drain: got %v, %v, want the figures of node 4", moves, err)
 	}
 	if on, _, err := Resize(d, f, d.Groups[1], 3); err == nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core/garbage"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/internal/capacity"
 )
 
@@ -160,10 +161,8 @@ func (g *processGauge) run(ctx context.Context) {
 		}
 		began := time.Now()
 		runtime.GC()
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, max(minCollectPause, collectPauseRatio*time.Since(began))) != nil {
 			return
-		case <-time.After(max(minCollectPause, collectPauseRatio*time.Since(began))):
 		}
 	}
 }

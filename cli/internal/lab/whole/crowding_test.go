@@ -56,7 +56,7 @@ func (o operator) wantGrowth(name string) {
 func TestCopyThatWouldStopItsOriginalIsRefused(t *testing.T) {
 	withLittleMemory(t, 3, func(t *testing.T, o operator) {
 		o.heap("shop", 3, 28)
-		o.says("1", "machine restore copy DIR/shop.snap", "other machines stop growing at 5.0 MiB")
+		o.says("1", "machine restore copy DIR/shop.snap", "other machines stop growing at 5.00 MiB")
 		o.wantGrowth("shop")
 		if d := o.Settle(); len(d.Groups) != 1 || len(d.Failures) > 0 {
 			t.Errorf("the refusal has changed the directory: %+v", d)
@@ -122,7 +122,7 @@ func TestMovesLeaveRoomToGrowButARebuildDoesNot(t *testing.T) {
 			t.Fatalf("bulk is on %v, want node %d", g.Replicas, spare)
 		}
 		const lost = 3
-		refusal := fmt.Sprintf("node %d uses 2.7 MiB of its 8.0 MiB of memory, and its other", spare)
+		refusal := fmt.Sprintf("node %d uses 2.67 MiB of its 8.00 MiB of memory, and its other", spare)
 		o.says("1", fmt.Sprint("cluster drain ", lost), refusal)
 		o.says("1", "machine set bulk --replicas 3", "stop growing")
 		o.wantGrowth("bulk")

@@ -107,10 +107,21 @@ var (
 )
 
 // refusal is the answer of a node that has not carried out a request.
-type refusal string
+type refusal struct {
+	text  string
+	cause error // one of refusalCodes, or nil
+}
 
 // Error returns the text of the node.
-func (r refusal) Error() string { return string(r) }
+func (r refusal) Error() string { return r.text }
+func (r refusal) Unwrap() error { return r.cause }
+
+// tlsError is an error that a missing or wrong shared certificate explains.
+type tlsError struct{ error }
+
+// Error begins with the words that tidelock 0.9 matches.
+func (e tlsError) Error() string { return secure.SharedFailure + e.error.Error() }
+func (e tlsError) Unwrap() error { return e.error }
 
 // post sends a request, and decodes the answer.
 func (c *client) post(ctx context.Context, address, path string, body, answer any) error {
@@ -137,16 +148,16 @@ func (c *client) post(ctx context.Context, address, path string, body, answer an
 	case errors.Is(err, context.DeadlineExceeded):
 		return errNoAnswer
 	case isOfTLS(err):
-		return fmt.Errorf("%s%w", secure.SharedFailure, err)
+		return tlsError{err}
 	case err != nil:
 		return err
 	case len(data) > maxBodyBytes:
 		return fmt.Errorf("the answer is longer than %d bytes; is this the discovery port of a node?",
 			maxBodyBytes)
 	case response.StatusCode == http.StatusConflict:
-		return refusal(clip(string(data)))
-	case c.TLS == nil && bytes.Contains(data, []byte("HTTPS server")):
-		return errors.New(secure.SharedFailure + "the port requires the shared certificate of the nodes")
+		return refusal{clip(string(data)), refusalCodes[response.Header.Get(headerRefusal)]}
+	case c.TLS == nil && asksForTLS(data):
+		return tlsError{errors.New("the port requires the shared certificate of the nodes")}
 	case response.StatusCode != http.StatusOK || json.Unmarshal(data, answer) != nil:
 		return errNoDiscovery
 	}
@@ -156,16 +167,6 @@ func (c *client) post(ctx context.Context, address, path string, body, answer an
 // clip makes a text of another host fit for one line of a message.
 func clip(text string) string {
 	return quote.Terminal(strings.TrimSpace(text[:min(len(text), maxTextBytes)]))
-}
-
-// isOfTLS reports whether either side of a connection has refused the other's TLS.
-func isOfTLS(err error) bool {
-	op, _ := errors.AsType[*net.OpError](err)
-	isAlert := op != nil && op.Op == "remote error"
-	_, isHandshake := errors.AsType[handshakeError](err)
-	isBroken := op != nil || errors.Is(err, io.EOF) || errors.Is(err, context.Canceled)
-	isRefusedHere := isHandshake && !isBroken
-	return isAlert || isRefusedHere
 }
 
 // handshakeError marks the error of a TLS handshake, because most have no type.

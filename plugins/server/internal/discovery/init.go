@@ -7,18 +7,20 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
-	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // patience is how long Init waits for nodes that are just starting, before it refuses.
 const patience = 5 * time.Second
 
-// Errors of Init. The texts of the returned errors say more.
+// Errors of Init. The texts of the returned errors say more, after these words, which init of 0.9
+// matches.
 var (
 	// ErrHasData is returned if a node has or had an id. Nothing was changed.
 	ErrHasData = errors.New("a cluster exists already")
@@ -47,12 +49,8 @@ func Init(ctx context.Context, c InitConfig) ([]core.DiscoveredNode, error) {
 	}
 	var founded description
 	err = client.post(ctx, founder.via, pathFound, foundRequest{founder.Process}, &founded)
-	if text, isRefused := errors.AsType[refusal](err); isRefused {
-		for _, known := range []error{ErrHasData, ErrNotReady} {
-			if rest, is := strings.CutPrefix(string(text), known.Error()); is {
-				return nil, fmt.Errorf("%w%s", known, rest)
-			}
-		}
+	if errors.Is(err, ErrHasData) || errors.Is(err, ErrNotReady) {
+		return nil, err
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the node at %s may have founded the cluster; tidelock cluster why "+
@@ -73,10 +71,8 @@ func awaitFounder(ctx context.Context, client *client, c InitConfig) (search, *n
 		if !errors.Is(err, ErrNotReady) || time.Since(began) >= patience {
 			return from, founder, err
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, waitPeriod) != nil {
 			return from, nil, err
-		case <-time.After(waitPeriod):
 		}
 	}
 }
@@ -208,7 +204,7 @@ func pathChanged(address string) error {
 
 // silence returns the error for an address that does not answer.
 func silence(asker string, failure core.DiscoveredNode) error {
-	if strings.Contains(failure.Error, secure.SharedFailure) {
+	if failure.TLSFailed {
 		return fmt.Errorf("%w: %s does not answer%s (%s). Give all nodes, and this command, the same "+
 			"shared certificate and CA", ErrNotReady, failure.Address, asker, failure.Error)
 	}
@@ -225,7 +221,7 @@ func listAddresses(nodes []*node) string {
 	if len(list) == 0 {
 		return ""
 	}
-	return ": " + strings.Join(list, ", ")
+	return ": " + english.WordSeries(list, "and")
 }
 
 // awaitFormed returns the members of the founder's cluster once none of them is forming.
@@ -245,12 +241,10 @@ func awaitFormed(
 		if len(members) >= roster.MinVoters && !slices.ContainsFunc(members, isForming) {
 			return members, nil
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, waitPeriod/2) != nil {
 			return nil, fmt.Errorf("the node at %s has founded the cluster, but it has no %d voters yet. "+
 				"Do not run init again; tidelock cluster why says what it waits for: %w",
 				founder.Address, roster.MinVoters, ctx.Err())
-		case <-time.After(waitPeriod / 2):
 		}
 	}
 }

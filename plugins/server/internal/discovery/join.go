@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -208,7 +209,7 @@ func listHistories(members []*node) string {
 	for _, n := range members {
 		parts = append(parts, fmt.Sprintf("node %d at %s with history %v", n.Node, n.Address, n.History))
 	}
-	return strings.Join(parts, ", ")
+	return english.WordSeries(parts, "and")
 }
 
 func describeNoLeader(members []*node) string {
@@ -220,7 +221,8 @@ func describeNoLeader(members []*node) string {
 		}
 		ids = append(ids, fmt.Sprint(n.Node))
 	}
-	return "its cluster has no leader to give it an id; nodes with data: " + strings.Join(ids, ", ")
+	return "its cluster has no leader to give it an id; nodes with data: " +
+		english.WordSeries(ids, "and")
 }
 
 func describeNoCluster(s *survey, own *description) string {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/raft"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
 )
 
@@ -136,10 +137,8 @@ func repeat(ctx context.Context, step func()) {
 func (m *member) keepSurveying(ctx context.Context) {
 	for {
 		m.agent.survey(ctx)
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, waitPeriod) != nil {
 			return
-		case <-time.After(waitPeriod):
 		}
 		select {
 		case <-ctx.Done():

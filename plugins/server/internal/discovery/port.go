@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -116,6 +117,11 @@ func handler[Q, A any](
 			a, err = answer(ctx, r.RemoteAddr, q)
 		}
 		if err != nil {
+			for code, cause := range refusalCodes {
+				if errors.Is(err, cause) {
+					w.Header().Set(headerRefusal, code)
+				}
+			}
 			http.Error(w, err.Error(), http.StatusConflict)
 			return
 		}

@@ -80,7 +80,8 @@ func TestPortAdmitsOnlyTheSharedCertificateOfItsAuthority(t *testing.T) {
 	}
 	plain := newClient(Network{Timeout: time.Minute})
 	isMarked := func(err error) bool {
-		return strings.HasPrefix(fmt.Sprint(err), secure.SharedFailure)
+		_, isTLS := errors.AsType[tlsError](err)
+		return isTLS && strings.HasPrefix(err.Error(), secure.SharedFailure)
 	}
 	if d, err := plain.describe(t.Context(), address, describeRequest{}); !isMarked(err) {
 		t.Errorf("without TLS: got %+v, %v", d, err)
@@ -250,5 +251,22 @@ func TestRedirectFollowsTheNodeAndNotItsAddress(t *testing.T) {
 	a.Inbox(r).Unreachable("new")
 	if got := strings.Join(r.calls, " "); got != "new=2 old=1 b=1 !old" {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestRefusalIsKnownByItsCodeAndNotByItsText(t *testing.T) {
+	for sent, want := range map[error]error{
+		fmt.Errorf("no: %w", ErrHasData): ErrHasData, fmt.Errorf("no: %w", ErrNotReady): ErrNotReady,
+		errors.New(ErrHasData.Error()): nil,
+	} {
+		refuse := func(context.Context, string, foundRequest) (int, error) { return 0, sent }
+		server := httptest.NewServer(handler(new(port), refuse))
+		client := newClient(Network{Timeout: time.Minute})
+		err := client.post(t.Context(), server.Listener.Addr().String(), pathFound, foundRequest{}, nil)
+		if fmt.Sprint(err) != sent.Error() || errors.Unwrap(err) != want {
+			t.Errorf("got %q with the cause %v, want %q with %v", err, errors.Unwrap(err), sent, want)
+		}
+		client.close()
+		server.Close()
 	}
 }

@@ -5,12 +5,19 @@ import (
 )
 
 // The paths of the requests. Each is a POST with a body in JSON. The answer is JSON with status
-// 200, or else a refusal in plain text. Unknown fields are ignored.
+// 200, or else a refusal in plain text, which may have a code in headerRefusal. Unknown fields are
+// ignored.
 const (
 	pathDescribe = "/discovery/1/describe"
 	pathJoin     = "/discovery/1/join"
 	pathFound    = "/discovery/1/found"
 )
+
+// headerRefusal has a key of refusalCodes.
+const headerRefusal = "Tidelock-Refusal"
+
+// refusalCodes has the errors that keep their identity in a refusal.
+var refusalCodes = map[string]error{"has_data": ErrHasData, "not_ready": ErrNotReady}
 
 const (
 	// maxBodyBytes bounds a request and an answer.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -155,7 +156,7 @@ func (r *Restore) awaitTurn(ctx context.Context) error {
 			return err
 		}
 		r.report(err.Error())
-		if err := pause(ctx, waitPeriod); err != nil {
+		if err := sleep.For(ctx, waitPeriod); err != nil {
 			return err
 		}
 	}
@@ -235,7 +236,7 @@ func (r *Restore) retry(ctx context.Context, limit time.Duration, try func() err
 		if time.Since(began) > settleTime+patience {
 			r.report(err.Error())
 		}
-		if err := pause(ctx, waitPeriod/2); err != nil {
+		if err := sleep.For(ctx, waitPeriod/2); err != nil {
 			return err
 		}
 	}
@@ -256,16 +257,6 @@ func (r *Restore) unlock() error {
 	}
 	r.lock = nil
 	return lock.Close()
-}
-
-// pause waits for a time, or returns the error of ctx.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }
 
 // isRestoring reports the bit of this host. Without one, it removes what a killed command has left.

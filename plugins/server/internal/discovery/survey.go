@@ -3,6 +3,7 @@ package discovery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -151,13 +152,15 @@ func (s *surveyor) record(address string, a answer) {
 // result merges the answers of each process.
 func (s *surveyor) result() *survey {
 	var r survey
-	fail := func(address, text string) {
-		r.failures = append(r.failures, core.DiscoveredNode{Address: clip(address), Error: clip(text)})
+	fail := func(address string, err error) {
+		_, isTLS := errors.AsType[tlsError](err)
+		r.failures = append(r.failures,
+			core.DiscoveredNode{Address: clip(address), Error: clip(err.Error()), TLSFailed: isTLS})
 	}
 	for _, address := range slices.Sorted(maps.Keys(s.answers)) {
 		a := s.answers[address]
 		if a.err != nil {
-			fail(address, a.err.Error())
+			fail(address, a.err)
 			continue
 		}
 		if r.find(a.Process) != nil {
@@ -168,11 +171,12 @@ func (s *surveyor) result() *survey {
 		n.isReachable, n.isUnderName = s.isAt(n, a.Address), s.isNamed(n) && s.hasSameNames(n)
 		r.nodes = append(r.nodes, n)
 		if there != nil && !n.isReachable {
-			fail(a.Address, "the node at "+address+" advertises this address, but another answers there")
+			fail(a.Address, fmt.Errorf("the node at %s advertises this address, but another answers there",
+				address))
 		}
 	}
 	if s.isCut {
-		fail(strings.Join(s.names, ","), fmt.Sprintf("more than %d addresses", maxAddresses))
+		fail(strings.Join(s.names, ","), fmt.Errorf("more than %d addresses", maxAddresses))
 	}
 	slices.SortStableFunc(r.nodes, func(a, b *node) int { return cmp.Compare(a.Addr, b.Addr) })
 	s.markStrangers(r.nodes)

@@ -9,16 +9,13 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 // recordTime bounds the wait for the entry that records an operation.
 const recordTime = 2 * time.Second
-
-// resumeNote begins the note of calls resume. A node sends that command itself only to bind a new
-// outbox to its history, which is not an operator's decision and is not recorded.
-const resumeNote = "calls resume "
 
 // noteOf describes an operation on the cluster. It returns an empty string for one that is not
 // recorded: it changes nothing and begins no backup or export, or it is malformed.
@@ -152,7 +149,7 @@ func (g *Guard) recordRecovery() {
 	}
 	c := call{policy: g.policy(), user: access.RecoveryUser,
 		note: fmt.Sprintf("cluster recover at %s: survivors %v, lost %v", a.Time, a.Survivors, a.Lost)}
-	for g.pause() {
+	for sleep.For(g.ctx, pollTime) == nil {
 		s, trail := g.group(), g.config.State().Trail
 		if len(trail) > 0 && trail[0].Index > a.Last.Index || // the trail begins later
 			slices.ContainsFunc(trail, func(r access.Record) bool { return r.Action == c.note }) {

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 const (
@@ -89,9 +91,9 @@ func (g *Guard) spreadFloor(c *call, r core.Reply) core.Reply {
 	case n == 1:
 		return pending(r, "machine "+missing[0]+" has not confirmed it")
 	case n > maxNamed:
-		missing = append(missing[:maxNamed], fmt.Sprintf("and %d more", n-maxNamed))
+		missing = append(missing[:maxNamed], fmt.Sprintf("%d more", n-maxNamed))
 	}
-	return pending(r, "the machines "+strings.Join(missing, ", ")+" have not confirmed it")
+	return pending(r, "the machines "+english.WordSeries(missing, "and")+" have not confirmed it")
 }
 
 // pending replaces the result of a change that may not hold for all machines yet.
@@ -166,10 +168,7 @@ func (g *Guard) insist(ctx context.Context, r core.Request, isMoot func() bool) 
 		if reply.Err == nil && (reply.Result.Failure == nil || r.Kind == core.RequestQuery) {
 			return true
 		}
-		select {
-		case <-time.After(pollTime):
-		case <-ctx.Done():
-		}
+		_ = sleep.For(ctx, pollTime)
 	}
 	return false
 }

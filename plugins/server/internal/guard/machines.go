@@ -100,7 +100,7 @@ func intentOfDirectory(data []byte) (intent, error) {
 	return in, nil
 }
 
-// noteOfDirectory describes a request like the command of raft-client. It returns an empty string
+// noteOfDirectory describes a request like the command of tidelock. It returns an empty string
 // for one that does not change the directory.
 func noteOfDirectory(r *directory.Request) string {
 	switch r.Verb {

@@ -344,7 +344,7 @@ func TestRevocationWaitsForEveryMachine(t *testing.T) {
 		}
 		f.groups[bank].isDown = true
 		disable := changeOf(access.Change{Op: access.Disable})
-		f.want(root, disable, "access-pending: the change is committed, but the machines bank, shop")
+		f.want(root, disable, "access-pending: the change is committed, but the machines bank and shop")
 		f.want(nil, disable, "access-pending")
 		f.want(nil, removalOf("bob"), "ok") // access control is off
 		f.groups[shop].isDown = false

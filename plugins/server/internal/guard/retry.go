@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
@@ -171,7 +172,7 @@ func (g *Guard) replay(applied core.Index) (*access.Policy, error) {
 
 // awaitReplay drops the policy of the log once its entries are applied or overwritten.
 func (g *Guard) awaitReplay() {
-	for logged := g.logged.Load(); logged != nil && g.pause(); {
+	for logged := g.logged.Load(); logged != nil && sleep.For(g.ctx, pollTime) == nil; {
 		if s := g.group(); s.AppliedIndex > 0 && s.AppliedIndex >= min(logged.Index, s.LastIndex) {
 			g.logged.Store(nil)
 			return
@@ -182,7 +183,7 @@ func (g *Guard) awaitReplay() {
 // awaitReady sets wasReady. From then on Authorize needs no status, which a hung node cannot
 // provide.
 func (g *Guard) awaitReady() {
-	for !g.wasReady.Load() && g.pause() {
+	for !g.wasReady.Load() && sleep.For(g.ctx, pollTime) == nil {
 		s := g.group()
 		g.wasReady.Store(s.AppliedIndex > 0 && s.Leader != 0 && s.Unready == "")
 	}
@@ -204,14 +205,4 @@ func (g *Guard) mayBeEnabledInLog() bool {
 func (g *Guard) group() core.GroupStatus {
 	s, _ := g.config.Service.Status().Group(core.DefaultGroup)
 	return s
-}
-
-// pause waits for pollTime. It returns false if the guard is closed.
-func (g *Guard) pause() bool {
-	select {
-	case <-time.After(pollTime):
-		return true
-	case <-g.ctx.Done():
-		return false
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api/login"
 )
 
@@ -82,10 +83,7 @@ func (i *issuer) limitWaits(ctx context.Context, resume func()) {
 		case <-ctx.Done():
 			return
 		}
-		select {
-		case <-time.After(waitTime):
-		case <-ctx.Done():
-		}
+		_ = sleep.For(ctx, waitTime)
 		i.mu.Lock()
 		i.isLate = i.isWanted
 		i.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 // A request for the machines that lag takes up to lagSurveys surveys, with lagPause between them.
@@ -25,10 +26,8 @@ func (o *Operations) lagging(ctx context.Context, _ *asked) (any, error) {
 		if len(lags) == 0 || n == lagSurveys {
 			return lags, nil
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, lagPause) != nil {
 			return lags, nil
-		case <-time.After(lagPause):
 		}
 	}
 }

@@ -5,7 +5,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -148,11 +149,11 @@ func checkDrained(
 		}
 		slices.Sort(names)
 		if len(names) > maxNamed {
-			names = append(names[:maxNamed], fmt.Sprintf("and %d more", len(names)-maxNamed))
+			names = append(names[:maxNamed], fmt.Sprintf("%d more", len(names)-maxNamed))
 		}
 		if len(names) > 0 {
 			return answer.Refusal(codeUnsafe, "node %d has replicas of %s: move them first with "+
-				"tidelock cluster drain %[1]d", id, strings.Join(names, ", "))
+				"tidelock cluster drain %[1]d", id, english.WordSeries(names, "and"))
 		}
 	}
 	return nil

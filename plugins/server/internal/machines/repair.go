@@ -29,7 +29,7 @@ func (f *Follower) repair(r *replicas.Replica, done func(error)) {
 	if g := f.config.Cluster.Directory().Group(r.ID()); g == nil ||
 		g.Seed != nil && g.Seed.Node == f.config.Node {
 		done(errors.New("the replica is damaged, and is kept because it may be the only copy of its " +
-			"machine; run raft-client cluster why"))
+			"machine; run tidelock cluster why"))
 		return
 	}
 	f.onDisk.Go(func() { // ended by confirmTime, and by the node

@@ -16,7 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -146,19 +146,14 @@ func (ts *templates) scriptOf(ctx context.Context, id core.GroupID, name string)
 	} else if err != nil {
 		return nil, answer.Busy(fmt.Sprintf("the script of machine %s cannot be read now: %v", name, err))
 	}
-	decoded, err := value.ToAny(reply.Result.Value)
-	fields, _ := decoded.(map[string]any)
-	s := &script{libraries: librariesIn(decoded), seen: reply.Index}
-	s.name, _ = fields["name"].(string)
-	text, _ := fields["source"].(string)
-	language, _ := fields["language"].(int64)
-	history, _ := fields["history"].([]any)
-	if err != nil || text == "" || language == 0 {
+	d, err := govalue.Decode[description](reply.Result.Value)
+	if err != nil || len(d.Source) == 0 || d.Language == 0 {
 		return nil, fmt.Errorf("machine %s has sent a malformed description of its script", name)
 	}
-	s.source = scripting.Source{Name: s.name + ".lua", Text: []byte(text)}
-	s.language, s.isFirst = uint32(language), len(history) == 0
-	return s, nil
+	return &script{
+		name: d.Name, source: scripting.Source{Name: d.Name + ".lua", Text: d.Source},
+		language: d.Language, libraries: d.Libraries, isFirst: len(d.History) == 0, seen: reply.Index,
+	}, nil
 }
 
 // send sends a request of the node to any group.

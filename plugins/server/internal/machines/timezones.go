@@ -9,7 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -44,24 +44,20 @@ func (ts *templates) copyZoneRules(ctx context.Context, g *directory.Group) erro
 // zoneUpdateOf returns the command that gives a new machine the zone rules of its template, or ""
 // if the machine needs none.
 func (ts *templates) zoneUpdateOf(ctx context.Context, template core.GroupID) (string, error) {
-	rules, err := ts.zoneRulesOf(ctx, template)
-	if hasCode(err, scripting.UnknownQuery) { // its version of the language has no zone rules
-		return "", nil
-	}
-	update, _ := rules["update"].(string)
-	return update, err
-}
-
-// zoneRulesOf answers the query reserved.TimeZones linearizably, with the update.
-func (ts *templates) zoneRulesOf(ctx context.Context, id core.GroupID) (map[string]any, error) {
 	query, _ := scripting.EncodeCall(reserved.TimeZones, true) // a boolean can be encoded
 	reply, err := ts.send(ctx, core.Request{
-		Group: id, Kind: core.RequestQuery, Level: core.Linearizable, Data: query,
+		Group: template, Kind: core.RequestQuery, Level: core.Linearizable, Data: query,
 	})
-	if err != nil {
-		return nil, err
+	if hasCode(err, scripting.UnknownQuery) { // its version of the language has no zone rules
+		return "", nil
+	} else if err != nil {
+		return "", err
 	}
-	decoded, err := value.ToAny(reply.Result.Value)
-	rules, _ := decoded.(map[string]any)
-	return rules, err
+	rules, err := govalue.Decode[zoneRules](reply.Result.Value)
+	return rules.Update, err
+}
+
+// zoneRules is what a node reads of the answer to reserved.TimeZones.
+type zoneRules struct {
+	Update string `msgpack:"update"`
 }

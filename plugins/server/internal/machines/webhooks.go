@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 )
 
 // checkWebhooks refuses the script of a machine if a member that answers lacks one of its webhooks.
@@ -52,15 +53,19 @@ func (sc *scriptChecker) checkWebhooksAfter(
 	} else if err != nil {
 		return err
 	}
-	decoded, err := scripting.DecodeValue(data)
-	trial, _ := decoded.(map[string]any)
-	if from != [sha256.Size]byte{} && trial["replaces"] != hex.EncodeToString(from[:]) {
+	t, err := govalue.Decode[trial](data)
+	if err != nil || from != [sha256.Size]byte{} && t.Replaces != hex.EncodeToString(from[:]) {
 		return err
 	}
 	machine := core.DefaultMachine
 	if g := sc.cluster.Directory().Group(r.Group); g != nil {
 		machine = g.Name
 	}
-	webhooks, _ := trial["webhooks"].(string)
-	return sc.checkWebhooks(ctx, machine, strings.Fields(webhooks))
+	return sc.checkWebhooks(ctx, machine, strings.Fields(t.Webhooks))
+}
+
+// trial is what a node reads of the answer to scripting.TrialOfWebhooks.
+type trial struct {
+	Replaces string `msgpack:"replaces"` // the hash of the running script
+	Webhooks string `msgpack:"webhooks"` // their names, separated by spaces
 }

@@ -1,5 +1,5 @@
 // Package purge removes deleted data from the files of a node: an Eraser clears the store of the
-// entries that were compacted, and a Purger carries out raft-client log purge.
+// entries that were compacted, and a Purger carries out tidelock log purge.
 //
 // When entries are compacted is decided in core/engine (aging.go), and persist/retained expires the
 // older snapshots.
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 const (
@@ -116,17 +117,9 @@ func pacer(ctx context.Context) func(bytes int) error {
 	var owed time.Duration
 	return func(bytes int) error {
 		if owed += time.Duration(bytes) * time.Second / bytesPerSecond; owed >= minRest {
-			rest(ctx, owed)
+			_ = sleep.For(ctx, owed)
 			owed = 0
 		}
 		return ctx.Err()
-	}
-}
-
-// rest returns after d, or when ctx ends.
-func rest(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }

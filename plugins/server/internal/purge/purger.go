@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 // pollEvery is the time between two looks at the progress of a purge.
@@ -55,7 +56,7 @@ func await(ctx context.Context, step func() (obstacle string, err error)) error 
 		if ctx.Err() != nil {
 			return errors.New(obstacle)
 		}
-		rest(ctx, pollEvery)
+		_ = sleep.For(ctx, pollEvery)
 	}
 }
 
@@ -74,7 +75,7 @@ func (p *Purger) compact(g core.GroupID, through core.Index) (obstacle string, _
 	s := p.Status(g)
 	if s.Quarantined != nil {
 		return "", errors.New("the replica is quarantined, because its state has diverged; run " +
-			"raft-client cluster why")
+			"tidelock cluster why")
 	}
 	if s.AppliedIndex < through {
 		return fmt.Sprintf("the replica has applied entry %d, want %d", s.AppliedIndex, through), nil

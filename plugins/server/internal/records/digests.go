@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
@@ -119,10 +120,8 @@ func (d *Digests) Run(ctx context.Context) error {
 		if d.failing {
 			due = time.Now().Add(digestsPeriod)
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, time.Until(due)) != nil {
 			return nil
-		case <-time.After(time.Until(due)):
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 // ErrInterrupted is returned by Promise if its context ends. Nothing has changed then.
@@ -13,12 +15,8 @@ var ErrInterrupted = errors.New("the node was stopped while it waited for an ear
 // from a leader. If the previous incarnation has promised more, a leader may still rely on that, so
 // Promise waits for the difference. It must be called before Begin, which records the promise.
 func (r *Records) Promise(ctx context.Context, length time.Duration) error {
-	if rest := r.runs.Promise - length; rest > 0 {
-		select {
-		case <-time.After(rest):
-		case <-ctx.Done():
-			return ErrInterrupted
-		}
+	if rest := r.runs.Promise - length; rest > 0 && sleep.For(ctx, rest) != nil {
+		return ErrInterrupted
 	}
 	r.runs.Promise = length
 	return nil

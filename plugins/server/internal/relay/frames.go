@@ -164,8 +164,5 @@ func errorOf(set uint64, leader core.NodeID, text string) error {
 			e.causes = append(e.causes, cause)
 		}
 	}
-	if len(e.causes) == 1 && e.causes[0].Error() == text {
-		return e.causes[0]
-	}
 	return e
 }

@@ -154,7 +154,7 @@ func logOutput(log *slog.Logger, line outputLine, g core.GroupStatus) {
 	case line.Place == "":
 		log.Warn("error in the script", "function", line.Function, "error", line.Text,
 			"traceback", strings.Join(line.Traceback, "; "))
-	case strings.HasPrefix(line.Text, "warning: "):
+	case line.Warning != "":
 		log.Warn("print", "function", line.Function, "place", line.Place, "text", line.Text)
 	default:
 		log.Info("print", "function", line.Function, "place", line.Place, "text", line.Text)

@@ -45,3 +45,20 @@ func TestOnlyTheLeaderLogsACommandAndNotInAReplay(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAWarningAboutTheScriptIsLoggedAsOne(t *testing.T) {
+	for warning, want := range map[string]string{"lost-change": "level=WARN", "": "level=INFO"} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			lines := make(chan outputLine, maxOutputLines)
+			o := scriptOutput{replica: &Replica{log: slog.New(slog.NewTextHandler(&log, nil))}, lines: lines}
+			stop := logOutputs(lines, func(core.GroupID) core.GroupStatus { return core.GroupStatus{} })
+			o.Print(scripting.Output{Function: "f", Place: "f.lua:1", Text: "warning: x", Warning: warning})
+			synctest.Wait()
+			stop()
+			if !strings.Contains(log.String(), want) {
+				t.Errorf("warning %q: got %q, want %s", warning, &log, want)
+			}
+		})
+	}
+}
