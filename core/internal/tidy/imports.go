@@ -163,7 +163,7 @@ var arrows = []arrow{
 	part("commands", "answer", "core", "transport/api!"),
 	part("problems", "", "core!"),
 	part("purge", "", "core!", "core/engine"),
-	part("scrub", "", "core!", "persist/vfs"),
+	{inServer + "scrub", []string{"core!", "persist/vfs"}, true},
 	part("background", ""),
 	part("hosts", ""),
 	{"plugins/server", []string{"plugins/internal",

@@ -19,7 +19,6 @@ type place struct {
 // checkAll checks all places that are not being repaired, and returns how long that has taken.
 func (s *Scrubber) checkAll() time.Duration {
 	start, before := time.Now(), s.pacer.read
-	s.pacer.owed = 0
 	var unchecked []string
 	check := func(at place, what string, read func() ([]core.Damage, error)) {
 		if s.isKnown(at) || s.pacer.ctx.Err() != nil {
@@ -71,11 +70,10 @@ var errReplaced = errors.New("the snapshot was replaced")
 // its space, which the next snapshot needs before further entries take it.
 func (s *Scrubber) checkSnapshot(g core.GroupID, meta core.SnapshotMeta) error {
 	err := s.config.CheckSnapshot(g, meta, func(bytes int) error {
-		err := s.pacer.pace(bytes)
-		if hasPaused := s.pacer.owed == 0; hasPaused && !s.newestSnapshot(g).Equal(meta) {
+		if !s.newestSnapshot(g).Equal(meta) {
 			return errReplaced
 		}
-		return err
+		return s.pacer.pace(bytes)
 	})
 	if err != nil && !s.newestSnapshot(g).Equal(meta) {
 		return nil

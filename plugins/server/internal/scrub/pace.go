@@ -2,7 +2,8 @@ package scrub
 
 import (
 	"context"
-	"time"
+
+	"golang.org/x/time/rate"
 )
 
 const (
@@ -10,29 +11,26 @@ const (
 	bytesPerSecond = 8 << 20
 	// minReadBytes is what a shorter read counts as, which bounds the reads per second to 512.
 	minReadBytes = 16 << 10
-	// burstBytes is what is read between two pauses, so that a small directory needs no timer.
+	// burstBytes is what may be read without a pause, so that a small directory needs none.
 	burstBytes = 1 << 20
 )
 
 // pacer keeps reads to bytesPerSecond.
 type pacer struct {
-	ctx  context.Context
-	read int64 // bytes in total
-	owed int64 // bytes since the last pause
+	ctx     context.Context // has no deadline, before which the limiter would fail
+	limiter *rate.Limiter
+	read    int64 // bytes in total
+}
+
+func newPacer(ctx context.Context) pacer {
+	return pacer{ctx: ctx, limiter: rate.NewLimiter(bytesPerSecond, burstBytes)}
 }
 
 // pace counts a read, and pauses if that is due. It returns the error of the context.
-func (p *pacer) pace(bytes int) error {
+func (p *pacer) pace(bytes int) (err error) {
 	p.read += int64(bytes)
-	if p.owed += int64(max(bytes, minReadBytes)); p.owed < burstBytes {
-		return p.ctx.Err()
+	for left := max(bytes, minReadBytes); left > 0 && err == nil; left -= burstBytes {
+		err = p.limiter.WaitN(p.ctx, min(left, burstBytes)) // it refuses more than a burst
 	}
-	timer := time.NewTimer(time.Duration(p.owed) * time.Second / bytesPerSecond)
-	defer timer.Stop()
-	p.owed = 0
-	select {
-	case <-timer.C:
-	case <-p.ctx.Done():
-	}
-	return p.ctx.Err()
+	return err
 }

@@ -91,7 +91,7 @@ func (s *Scrubber) attempt(d *damage) {
 	}
 	if err != errPending && (d.obstacle == nil || d.obstacle.Error() != err.Error()) {
 		s.config.Log.Error("a damaged file cannot be repaired; keep the node running so that it "+
-			"retries, and run raft-client cluster why", "err", d.err, "cause", err)
+			"retries, and run tidelock cluster why", "err", d.err, "cause", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,9 +150,7 @@ func (s *Scrubber) repairLog(d *damage) error {
 	if len(left) == 0 {
 		return err
 	}
-	isSame := slices.EqualFunc(left, d.list, func(a, b core.Damage) bool {
-		return a.Err.Error() == b.Err.Error()
-	})
+	isSame := slices.EqualFunc(left, d.list, isSamePlace)
 	d.list = left
 	if err := s.dropEntries(left); err != nil {
 		return err
@@ -161,6 +159,14 @@ func (s *Scrubber) repairLog(d *damage) error {
 		return errPermanent
 	}
 	return errPending
+}
+
+// isSamePlace reports whether two cases of damage name the same entry, file and offset.
+func isSamePlace(a, b core.Damage) bool {
+	x, y := new(core.CorruptError), new(core.CorruptError)
+	errors.As(a.Err, &x)
+	errors.As(b.Err, &y)
+	return a.Group == b.Group && a.Index == b.Index && x.Path == y.Path && x.Offset == y.Offset
 }
 
 // dropEntries returns nil if no damage is an entry of a log. Otherwise it has the node drop those

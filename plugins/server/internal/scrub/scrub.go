@@ -103,7 +103,7 @@ func New(c Config) *Scrubber {
 
 // Run checks and repairs until ctx ends.
 func (s *Scrubber) Run(ctx context.Context, n Node) {
-	s.node, s.pacer = n, pacer{ctx: ctx}
+	s.node, s.pacer = n, newPacer(ctx)
 	due := time.Now().Add(minPause)
 	timer := time.NewTimer(minPause)
 	defer timer.Stop()
