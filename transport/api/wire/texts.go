@@ -69,9 +69,9 @@ func ParseScript(text string) (name string, version int, hash string) {
 }
 
 // HasFailedTLS reports whether a missing or wrong shared certificate explains the error of an
-// address of discovery.
+// address of discovery. Nodes of 0.9 do not set TLSFailed.
 func HasFailedTLS(n core.DiscoveredNode) bool {
-	return strings.HasPrefix(n.Error, secure.SharedFailure)
+	return n.TLSFailed || strings.HasPrefix(n.Error, secure.SharedFailure)
 }
 
 // LacksLog reports whether a replica is closed because a rejoin has set its log aside.
