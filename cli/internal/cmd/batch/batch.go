@@ -128,7 +128,7 @@ func (p *parser) line(ctx context.Context, session *connect.Session, text string
 	return session.Call(ctx, call)
 }
 
-// verb is a command of tidelock that a line may have. Its arguments are strings.
+// verb is a command of the program that a line may have. Its arguments are strings.
 type verb struct {
 	name, function string
 	kind           core.RequestKind

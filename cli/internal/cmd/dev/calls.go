@@ -123,7 +123,7 @@ func exchange(ctx context.Context, o connect.Options, r client.Request) ([]byte,
 	return reply.Value, err
 }
 
-// replyTo sends a request with a client of its own. Unlike tidelock --target, it lets the target
+// replyTo sends a request with a client of its own. Unlike the flag --target, it lets the target
 // forward the request, and waits while that knows no leader. A failure comes with its reply.
 func replyTo(ctx context.Context, o connect.Options, r client.Request) (client.Reply, error) {
 	c, err := o.OpenClient()

@@ -15,7 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-// defaultNodes is the number of nodes on this host that tidelock asks without --endpoints.
+// defaultNodes is the number of nodes on this host that a client asks without --endpoints.
 const defaultNodes = 3
 
 // others are the machines that belong to a backup of the default machine, and where they are.
@@ -79,7 +79,7 @@ func (rest others) print(w io.Writer, c server.Config, listed []string, resetsTi
 		quote.Shell(c.Cluster), flags)
 }
 
-// endpointFlag returns the flag that leads tidelock to the node, or nothing if its defaults do.
+// endpointFlag returns the flag that leads a client to the node, or nothing if its defaults do.
 // With TLS it needs a context or a configuration file anyway, which the flag would disable.
 func endpointFlag(c server.Config) string {
 	host, port, err := net.SplitHostPort(c.APIListen)

@@ -241,7 +241,7 @@ func (w *world) state(withRows bool) (text string) {
 	return text
 }
 
-// run runs raft-client, and checks all machines. If cutAt is positive, the client is interrupted or
+// run runs tidelock, and checks all machines. If cutAt is positive, the client is interrupted or
 // killed at the change of that number, before or after the machine has made it.
 func (w *world) run(cutAt int, words ...string) connecttest.Outcome {
 	if slices.Contains(words, allTenants) {

@@ -36,11 +36,11 @@ func till(t *testing.T) *logtest.Log {
 	return l
 }
 
-// runLine runs a line of raft-client, and returns both streams.
+// runLine runs a command line, and returns both streams.
 func runLine(t *testing.T, line string) (exit.Code, string) {
 	var out strings.Builder
 	env := connect.Env{Streams: program.Streams{Out: &out, Err: &out}}
-	root := &cli.Command{Name: "raft-client", Subcommands: []*cli.Command{New(env), log.New(env)}}
+	root := &cli.Command{Name: "tidelock", Subcommands: []*cli.Command{New(env), log.New(env)}}
 	return program.Run(t.Context(), env.Streams, root, strings.Fields(line)), out.String()
 }
 

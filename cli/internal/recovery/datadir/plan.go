@@ -199,7 +199,8 @@ func (v *recovery) starts() (list []string) {
 	if v.cluster() != defaults.Cluster {
 		name = " --cluster " + quote.Shell(v.cluster())
 	}
-	list = append(list, fmt.Sprintf("tidelock node --id %d%s, as it was started before", v.Start, name))
+	list = append(list, fmt.Sprintf("tidelock node --id %d%s, as it was started before", v.Start,
+		name))
 	for _, s := range v.Recovery.Survivors {
 		if s.Node != v.Start {
 			list = append(list, fmt.Sprintf("tidelock node --id %d%s --join %s in place of --peers, "+

@@ -172,8 +172,9 @@ func TestStartHasTheFlagsOfTheOthers(t *testing.T) {
 		Groups: []core.GroupStatus{{Group: 1, Role: "leader"}},
 	}
 	got := cluster.Run(t, commands, "", "cluster", "add", "4", "k:9004", "--endpoints", "h:1")
-	want := "\nstart it with:\n  tidelock node --id 4 --bind k --store pebble --transport.tcp.tls.ca " +
-		"/tls/ca.pem --transport.tcp.tls.cert /tls/node-1/node-4.pem --transport.tcp.tls.key " +
+	want := "\nstart it with:\n  tidelock node --id 4 --bind k --store pebble " +
+		"--transport.tcp.tls.ca /tls/ca.pem " +
+		"--transport.tcp.tls.cert /tls/node-1/node-4.pem --transport.tcp.tls.key " +
 		"'/tls/the key.pem' --join 1=h:9001\n" +
 		"its certificate needs the name node-4 and the same CA as the other nodes\n"
 	if !strings.HasSuffix(got.Out, want) {

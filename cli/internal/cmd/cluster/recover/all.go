@@ -252,8 +252,8 @@ func (r allOutcome) writeSteps(b *strings.Builder) {
 		if api := movedAPI(n); api != "" {
 			flags += " --api-listen " + quote.Shell(api)
 		}
-		quote.Fprintf(b, "  tidelock node --id %d%s, otherwise as before; it needs no --peers or --join\n",
-			n.Node, flags)
+		quote.Fprintf(b, "  tidelock node --id %d%s, otherwise as before; it needs no --peers or "+
+			"--join\n", n.Node, flags)
 	}
 	if !r.IsCopy {
 		b.WriteString("  with --discover, start each node with its usual command instead\n")

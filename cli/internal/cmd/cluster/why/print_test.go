@@ -19,7 +19,7 @@ func TestConsequenceIsOneLineUnlessAllAreAskedFor(t *testing.T) {
 	}, Unsafe: []diagnose.Hazard{{Reason: "a machine has no leader", Machines: []string{"m"}}}}
 	const (
 		cause = "h\n\nerror a: A\n  x\n"
-		steps = "  1. tidelock machine describe tidelock\n     then: tidelock node init\n" +
+		steps = "  1. tidelock machine describe raft-client\n     then: tidelock node init\n" +
 			"  More: the guide\n"
 	)
 	for all, want := range map[bool]string{

@@ -146,7 +146,7 @@ func pathIn(c *cli.Context) string {
 
 var withScheme = quote.Pattern(`(?i)^[^/]*\b(https?|tcp)://`)
 
-// connectTo returns the options that tidelock would have with only --endpoints or --context. The
+// connectTo returns the options that a client would have with only --endpoints or --context. The
 // other flags of the command are about the cluster that is restored.
 func connectTo(c *cli.Context, env connect.Env, from string) (*connect.Options, error) {
 	command := &cli.Command{Name: "--from", Flags: connect.AnyNodeFlags()}
