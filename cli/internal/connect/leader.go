@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -28,10 +29,8 @@ func (s *Session) findSource(ctx context.Context) (status core.NodeStatus, at st
 			core.IsDenied(err) || time.Until(end) < catchUpPause {
 			return status, at, err
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, catchUpPause) != nil {
 			return status, at, err
-		case <-time.After(catchUpPause):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -97,7 +98,7 @@ func (w *worker) work(ctx context.Context) {
 		if !since.Before(w.end) {
 			return
 		}
-		if !sleep(ctx, since.Sub(now)) {
+		if sleep.For(ctx, since.Sub(now)) != nil {
 			return
 		}
 		if w.Rate > 0 && now.After(w.end) {
@@ -120,21 +121,6 @@ func (w *worker) work(ctx context.Context) {
 // errNotBegun is the error of requests that were due while all clients were waiting.
 var errNotBegun = errors.New("not sent, because all clients were waiting for answers; " +
 	"raise --clients, or lower --rate")
-
-// sleep waits, and reports whether the context has not ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return true
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
-}
 
 // request draws the next request. Its data must not change until the request ends.
 func (w *worker) request() client.Request {

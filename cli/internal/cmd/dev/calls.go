@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/process/devcluster"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -138,7 +139,7 @@ func replyTo(ctx context.Context, o connect.Options, r client.Request) (client.R
 		switch {
 		case !errors.Is(err, core.ErrNotLeader) || errors.Is(err, core.ErrUnknownOutcome):
 			return reply, err
-		case pause(ctx, retryPause) != nil:
+		case sleep.For(ctx, retryPause) != nil:
 			return client.Reply{}, fmt.Errorf("%w: no leader is known", client.ErrUnavailable)
 		}
 	}

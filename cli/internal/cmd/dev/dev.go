@@ -24,6 +24,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 )
 
@@ -190,7 +191,7 @@ func (s *shell) awaitNodes(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for !s.cluster.IsReady() {
-		if err := pause(ctx, retryPause); err != nil {
+		if err := sleep.For(ctx, retryPause); err != nil {
 			return fmt.Errorf("wait for a leader: %w", err)
 		}
 	}

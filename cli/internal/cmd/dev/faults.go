@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -145,7 +146,7 @@ func (*shell) sleep(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return pause(ctx, d)
+	return sleep.For(ctx, d)
 }
 
 // parseDuration is time.ParseDuration with a limit, and with days as in 30d.

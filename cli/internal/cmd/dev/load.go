@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/process/devcluster"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
@@ -166,7 +167,7 @@ func (l *load) run(ctx context.Context, c connect.Client, next generator) error 
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	inFlight, period := make(chan struct{}, maxInFlight), time.Second/time.Duration(l.rate)
-	for due := l.began; pause(ctx, time.Until(due)) == nil; due = due.Add(period) {
+	for due := l.began; sleep.For(ctx, time.Until(due)) == nil; due = due.Add(period) {
 		if len(inFlight) == maxInFlight {
 			l.record("skipped", 0)
 			continue

@@ -212,13 +212,3 @@ func (s *shell) setTimeout(_ context.Context, args []string) error {
 func (s *shell) printf(format string, args ...any) {
 	fmt.Fprintln(s.Out, quote.Lines(fmt.Sprintf(format, args...)))
 }
-
-// pause waits for d, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}

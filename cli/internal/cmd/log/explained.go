@@ -8,6 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
@@ -23,12 +25,9 @@ func aboutOf(r *row) string {
 	return cmp.Or(kindOf(r.request), "command")
 }
 
-// counted returns a number with a noun in the singular or the plural.
+// counted is english.Plural without digit groups, because some of the texts are in JSON.
 func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return fmt.Sprint(n, " ", english.PluralWord(n, noun, ""))
 }
 
 // Text implements connect.Result.

@@ -227,15 +227,8 @@ func (n *namer) close() {
 		command = "tidelock log explain " + quote.Path(path)
 	}
 	quote.Fprintf(o.Err, "note: the function that a timer or a service's answer has called is not "+
-		"shown for %s, as %v; for one entry, try %s %d%s\n", countedEntries(n.unnamed), why, command,
-		n.first, o.suffix)
-}
-
-func countedEntries(n int) string {
-	if n == 1 {
-		return "1 entry"
-	}
-	return fmt.Sprint(n, " entries")
+		"shown for %s, as %v; for one entry, try %s %d%s\n", counted(n.unnamed, "entry"), why,
+		command, n.first, o.suffix)
 }
 
 // checkedBody is a snapshot that can be read until check fails.

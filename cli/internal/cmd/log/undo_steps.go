@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
 	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -114,10 +115,7 @@ func (u *undoing) catchUp(ctx context.Context, index core.Index) error {
 		} else if time.Now().After(deadline) {
 			return fmt.Errorf("read the log after entry %d: %w", before, err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(logPause):
-		}
+		_ = sleep.For(ctx, logPause) // the next attempt reports the end of ctx
 	}
 }
 

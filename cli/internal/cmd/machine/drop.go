@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -40,12 +41,7 @@ func drop(ctx context.Context, warnings io.Writer, to dropper, name string) erro
 
 // watchDrop returns when it has warned, or when ctx ends.
 func watchDrop(ctx context.Context, warnings io.Writer, to dropper, name string) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(dropPatience):
-		}
+	for sleep.For(ctx, dropPatience) == nil {
 		d, err := to.Machines(ctx)
 		if err != nil { // DropMachine reports a cluster that does not answer
 			continue
@@ -53,7 +49,7 @@ func watchDrop(ctx context.Context, warnings io.Writer, to dropper, name string)
 		if down := awaitedNodes(d, name); down != nil {
 			quote.Fprintf(warnings, "warning: the drop waits for nodes that are down; start them, or if "+
 				"they are gone for good, run tidelock cluster remove %s\n",
-				strings.ReplaceAll(joined(down), ",", " "))
+				strings.Join(quote.Each(down), " "))
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -385,13 +386,13 @@ const minShownEvents = 64 << 10
 func (m machine) size() string {
 	var events string
 	if m.EventBytes >= minShownEvents {
-		events = ", and " + sizeText(m.EventBytes) + " of events"
+		events = ", and " + humanize.IBytes(uint64(m.EventBytes)) + " of events"
 	}
 	switch {
 	case m.MaxSize != 0:
-		return sizeText(m.Size) + " of " + maxSizeText(m.MaxSize) + events
+		return humanize.IBytes(uint64(m.Size)) + " of " + maxSizeText(m.MaxSize) + events
 	case m.Size != 0 || events != "":
-		return sizeText(m.Size) + events
+		return humanize.IBytes(uint64(m.Size)) + events
 	}
 	return "-"
 }

@@ -281,6 +281,4 @@ func (r dropped) Text(w io.Writer) error {
 }
 
 // joined formats nodes as 1,2,3.
-func joined(nodes []core.NodeID) string {
-	return strings.ReplaceAll(strings.Trim(fmt.Sprint(nodes), "[]"), " ", ",")
-}
+func joined(nodes []core.NodeID) string { return strings.Join(quote.Each(nodes), ",") }

@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -290,10 +291,8 @@ func (r *restorer) find(ctx context.Context, name string) (*directory.Group, err
 		if g := d.Find(name, directory.Ready); g != nil || d.Find(name, directory.Creating) == nil {
 			return g, nil
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(creationPoll):
+		if err := sleep.For(ctx, creationPoll); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -222,7 +223,8 @@ func (l listing) summary() string {
 	if others > 0 {
 		parts = append(parts, fmt.Sprintf("%d on other or unknown scripts", others))
 	}
-	return fmt.Sprintf("%s, %s: %s", text, sizeText(size), strings.Join(parts, ", "))
+	return fmt.Sprintf("%s, %s: %s", text, humanize.IBytes(uint64(size)),
+		strings.Join(parts, ", "))
 }
 
 // printLevels names the machines that are below the feature level of the cluster.

@@ -45,9 +45,9 @@ func textOf(t *testing.T, parameters url.Values) string {
 func TestSummaryCountsAllMatchingMachines(t *testing.T) {
 	got := textOf(t, url.Values{"name": {"t-*"}, "sort": {"size"}, "limit": {"2"}})
 	const want = `NAME    STATE  LEADER  REPLICAS  SCRIPT             SIZE
-t-1000  ready  1       1         shop v1 sha256:dd  1000B
-t-999   ready  1       1         shop v2 sha256:bb  999B
-1000 of 1001 machines (2 shown), 488.8KiB: 989 on shop v2 sha256:bb, 10 on shop v1, ` +
+t-1000  ready  1       1         shop v1 sha256:dd  1000 B
+t-999   ready  1       1         shop v2 sha256:bb  999 B
+1000 of 1001 machines (2 shown), 489 KiB: 989 on shop v2 sha256:bb, 10 on shop v1, ` +
 		"1 on shop v2 sha256:cc\n"
 	if !strings.HasPrefix(got, want) {
 		t.Errorf("got\n%swant\n%s", got, want)
@@ -64,10 +64,10 @@ func TestListOfManyMachinesHasFewOtherLines(t *testing.T) {
 
 func TestDegradedSelectsMachinesWithASilentReplica(t *testing.T) {
 	got := textOf(t, url.Values{"state": {"degraded"}})
-	if !strings.Contains(got, "\nt-7 ") || !strings.Contains(got, "\n1 of 1001 machines, 7B: 1 on") {
+	if !strings.Contains(got, "\nt-7 ") || !strings.Contains(got, "\n1 of 1001 machines, 7 B: 1 on") {
 		t.Errorf("got\n%s", got)
 	}
-	if !strings.Contains(got, " DEGRADED\n") || !strings.Contains(got, "7B    node 1 unreachable\n") {
+	if !strings.Contains(got, " DEGRADED\n") || !strings.Contains(got, "7 B   node 1 unreachable\n") {
 		t.Errorf("got no reason in\n%s", got)
 	}
 }

@@ -135,15 +135,3 @@ func maxSizeText(bytes int64) string {
 	}
 	return plugins.Bytes(bytes).String()
 }
-
-// sizeText formats a size with one decimal.
-func sizeText(bytes int64) string {
-	if bytes < 1<<10 {
-		return fmt.Sprintf("%dB", bytes)
-	}
-	size, units := float64(bytes)/(1<<10), "KMGT"
-	for ; size >= 1<<10 && len(units) > 1; units = units[1:] {
-		size /= 1 << 10
-	}
-	return fmt.Sprintf("%.1f%ciB", size, units[0])
-}

@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -133,7 +134,7 @@ func (t *setter) setOne(ctx context.Context, m *fleet.Machine, o connect.Options
 		if d, err := t.cluster.Machines(ctx); err == nil && d.IsAdvancing() {
 			idle = 0
 		}
-		if err = fleet.Pause(ctx, pendingPause); err == nil {
+		if err = sleep.For(ctx, pendingPause); err == nil {
 			g, err = t.cluster.SetMachine(ctx, m.Name, t.settings)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -128,7 +129,7 @@ func (o Options) find(c *cli.Context) (plugins.Plugin, error) {
 			strings.Join(names, ", "))
 	}
 	return one, exit.Usagef("%q is ambiguous; use %s", c.Args().First(),
-		strings.Join(found, " or "))
+		english.WordSeries(found, "or"))
 }
 
 // plugin and option are the output in JSON.

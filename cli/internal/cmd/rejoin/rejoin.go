@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/config/pluginflags"
@@ -85,7 +86,7 @@ func run(o Options, stores datadir.Stores) error {
 	case len(r.Aside) > 0 && r.Last.Index > 0:
 		kept += ", and a copy of the store is " + r.Aside[0]
 	case len(r.Aside) > 0:
-		kept = "its former contents are now in " + strings.Join(r.Aside, " and ")
+		kept = "its former contents are now in " + english.WordSeries(r.Aside, "and")
 	case r.Last.Index == 0:
 		kept = "it holds nothing"
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -42,10 +43,8 @@ func hasNode(ctx context.Context, path string) (bool, error) {
 		case time.Since(began) >= startTime:
 			return false, nil
 		}
-		select {
-		case <-ctx.Done():
-			return false, ctx.Err()
-		case <-time.After(startPause):
+		if err := sleep.For(ctx, startPause); err != nil {
+			return false, err
 		}
 	}
 }

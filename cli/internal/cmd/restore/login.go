@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
@@ -60,12 +61,7 @@ func keepToken(
 	ctx, cancel := context.WithCancel(ctx)
 	var renewing sync.WaitGroup
 	renewing.Go(func() { // ended by release
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(renewPeriod):
-			}
+		for sleep.For(ctx, renewPeriod) == nil {
 			if err := nodedir.RenewRecoveryToken(fsys, dir, token, time.Now().UnixNano()); err != nil {
 				warn(err)
 			}

@@ -23,6 +23,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -242,10 +243,8 @@ func poll(ctx context.Context, limit time.Duration, check func() (bool, error)) 
 		if isDone, err := check(); isDone || err != nil || time.Since(began) >= limit {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pollPause):
+		if err := sleep.For(ctx, pollPause); err != nil {
+			return err
 		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/machineplugin"
@@ -21,6 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/resolve"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/garbage"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/backup"
 )
 
@@ -70,7 +70,7 @@ func (t *backupTest) run(ctx context.Context) error {
 		if err != nil || !isUnsure {
 			return err
 		}
-		if err := fleet.Pause(ctx, roundPause); err != nil {
+		if err := sleep.For(ctx, roundPause); err != nil {
 			return err
 		}
 	}

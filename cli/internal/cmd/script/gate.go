@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -42,7 +43,7 @@ func (p *pushing) gate(ctx context.Context, o connect.Options) error {
 	case p.pauses && !isPlan && program.IsTerminal(o.Err):
 		quote.Fprintf(o.Err, "--strict would refuse this push: %s\n", fleet.Some(risks))
 		fmt.Fprintf(o.Err, "it begins in %v; press Ctrl-C to stop, or add --yes not to wait\n", gateWait)
-		if err := fleet.Pause(ctx, gateWait); err != nil {
+		if err := sleep.For(ctx, gateWait); err != nil {
 			return exit.Mark(errors.New("the push was stopped before it began; nothing has changed"), err)
 		}
 	}

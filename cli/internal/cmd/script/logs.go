@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -66,10 +67,8 @@ func logs(ctx context.Context, o logsOptions, s session) error {
 			quote.Fprintf(o.Err, "%v; trying again\n", err)
 		}
 		wasFailing = err != nil
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, followPause) != nil {
 			return nil
-		case <-time.After(followPause):
 		}
 	}
 }

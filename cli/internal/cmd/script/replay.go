@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -223,14 +224,8 @@ func (r *replayed) Text(w io.Writer) error {
 
 // counts says how many calls ran, and how many differ.
 func (r *replayed) counts() string {
-	calls, verb := "calls", "differ"
-	if r.Calls == 1 {
-		calls = "call"
-	}
-	if r.Differ == 1 {
-		verb = "differs"
-	}
-	return fmt.Sprintf("%d %s ran again; %d %s", r.Calls, calls, r.Differ, verb)
+	return fmt.Sprintf("%d %s ran again; %d %s", r.Calls, english.PluralWord(r.Calls, "call", ""),
+		r.Differ, english.PluralWord(r.Differ, "differs", "differ"))
 }
 
 // maxGroups is the number of groups in the text of a report. JSON has all.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
@@ -320,7 +322,7 @@ func appendWork(phrases, names []string, version int64) []string {
 	if len(names) == 0 {
 		return phrases
 	}
-	return append(phrases, fmt.Sprintf("%s of version %d", strings.Join(names, " and "), version))
+	return append(phrases, fmt.Sprintf("%s of version %d", english.WordSeries(names, "and"), version))
 }
 
 // way returns the missed versions that the machine must run, so that each push covers the rest.

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -229,10 +230,8 @@ func (c *change) awaitConversions(ctx context.Context) error {
 			}
 		}
 		c.show(fmt.Sprint("converting ", left[0]["collection"]), left[0])
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pollEvery):
+		if err := sleep.For(ctx, pollEvery); err != nil {
+			return err
 		}
 	}
 }

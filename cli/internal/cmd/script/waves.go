@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -70,7 +71,7 @@ func (r *rollout) changeInWaves(
 			pause = r.observe
 		}
 		if r.hasTraffic() || isFirst && len(templates)+len(others) > 0 {
-			err = fleet.Pause(ctx, pause)
+			err = sleep.For(ctx, pause)
 		}
 		if err != nil || isFirst && !r.fleet.Run(ctx, r.checking(), wave, r.checkAnswers) {
 			return false, nil
@@ -186,7 +187,7 @@ func (r *rollout) checkWatched(ctx context.Context, awaitsCalls func() bool) (ok
 		case isFinal || !r.isSuspicious() && !isUnchecked && !awaitsCalls():
 			return true, nil
 		}
-		if fleet.Pause(ctx, min(r.observe, defaultObserve)) != nil {
+		if sleep.For(ctx, min(r.observe, defaultObserve)) != nil {
 			return false, nil
 		}
 	}

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -81,7 +83,7 @@ func printWrites(out io.Writer, writes reserved.Writes) {
 	for _, w := range writes {
 		rows := func(n int64) string { return countOf(n, "row") }
 		if w.By == "convert" {
-			rows = func(n int64) string { return grouped(n) + " of " + countOf(w.Rows, "row") }
+			rows = func(n int64) string { return humanize.Comma(n) + " of " + countOf(w.Rows, "row") }
 		}
 		text := phrases(w.Added, w.Changed, w.Deleted, "deleted",
 			func(verb string, n int64) string { return rows(n) + " " + verb })
@@ -115,17 +117,4 @@ func phrases(added, changed, gone int64, verb string, phrase func(string, int64)
 }
 
 // countOf returns a text such as "1 row" or "3,000 rows".
-func countOf(n int64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return grouped(n) + " " + noun
-}
-
-// grouped formats a number with commas between the thousands.
-func grouped(n int64) string {
-	if n < 1000 {
-		return strconv.FormatInt(n, 10)
-	}
-	return fmt.Sprintf("%s,%03d", grouped(n/1000), n%1000)
-}
+func countOf(n int64, noun string) string { return english.Plural(int(n), noun, "") }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/sim"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -222,8 +224,6 @@ func (all tallies) untested(m *machine) (reasons []string, subject string) {
 	}
 	slices.Reverse(reasons)
 	slices.Reverse(names)
-	if len(names) > 1 {
-		return reasons, strings.Join(names, ", ") + " were"
-	}
-	return reasons, strings.Join(names, "") + " was"
+	verb := english.PluralWord(len(names), "was", "were")
+	return reasons, english.WordSeries(names, "and") + " " + verb
 }

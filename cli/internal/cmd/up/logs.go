@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 const (
@@ -76,10 +77,8 @@ func (o options) logs(ctx context.Context, c *cli.Context) error {
 		if !c.Bool("follow") {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, followPause) != nil {
 			return nil
-		case <-time.After(followPause):
 		}
 	}
 }

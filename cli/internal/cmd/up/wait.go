@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/process/supervisor"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -24,7 +25,7 @@ func (o options) await(
 			problems, err = check(status)
 		}
 		if err == nil && len(problems) > 0 {
-			if err = supervisor.Sleep(ctx); err == nil {
+			if err = sleep.For(ctx, supervisor.Pause); err == nil {
 				continue
 			}
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -158,7 +159,7 @@ func (f *Fleet) awaitCreations(
 		if len(late) == 0 || time.Now().After(end) {
 			return d, late, nil
 		}
-		if err = Pause(ctx, creationPoll); err == nil {
+		if err = sleep.For(ctx, creationPoll); err == nil {
 			d, err = f.list(ctx)
 		}
 		if err != nil {
@@ -228,14 +229,4 @@ func (f *Fleet) isDropped(ctx context.Context, m *Machine, err error) bool {
 	g := r.directory.Group(m.Group.ID)
 	return (g == nil || g.State == directory.Dropped) &&
 		r.directory.Find(m.Name, directory.Ready) == nil
-}
-
-// Pause waits for a time, or returns the error of ctx.
-func Pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

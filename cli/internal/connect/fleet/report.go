@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
@@ -52,10 +54,7 @@ func (f *Fleet) summary() string {
 			parts = append(parts, fmt.Sprintf("%d %s", n, s))
 		}
 	}
-	noun := "machines"
-	if len(f.Machines) == 1 {
-		noun = "machine"
-	}
+	noun := english.PluralWord(len(f.Machines), "machine", "")
 	return fmt.Sprintf("%d %s: %s", len(f.Machines), noun, strings.Join(parts, ", "))
 }
 

@@ -90,8 +90,8 @@ var deploys = []Mutant{
 		Name: "push: a terminal gets no time to interrupt",
 		File: "cli/internal/cmd/script/gate.go", Package: "cli/internal/cmd/script",
 		Test: "TestPushWithARiskWaitsOnATerminal",
-		Old:  "fleet.Pause(ctx, gateWait)",
-		New:  "fleet.Pause(ctx, 0)",
+		Old:  "sleep.For(ctx, gateWait)",
+		New:  "sleep.For(ctx, 0)",
 	}, {
 		Name: "push: a stopped push advises a rollback that leaves the data migrated",
 		File: "cli/internal/cmd/script/baseline.go", Package: "cli/internal/cmd/script",

@@ -36,7 +36,7 @@ func (f *fleet) loseDisks(ids []core.NodeID, backup, want string) {
 func TestBackupSaysWhatItLacks(t *testing.T) {
 	withTenants(t, func(t *testing.T, y tenancy) {
 		o, lost := operator{y.Cluster}, y.alone[3]
-		o.says("123", "cluster snapshot save DIR/one.snap", "lacks the other machines (a, b, c, shop)")
+		o.says("123", "cluster snapshot save DIR/one.snap", "lacks the other machines (a, b, c and shop)")
 		o.says("123", "machine restore --all DIR/one.snap", "was not written by")
 		o.says("123", "cluster snapshot save DIR/x --all --from 1", "do not apply")
 		o.says("123", "cluster snapshot save DIR/x --all --on-machine a", "do not apply")
@@ -115,7 +115,7 @@ func TestBackupOfAllNeedsRightsOnEachMachine(t *testing.T) {
 		y.says("root", "1", "role grant cron operate --on-machine default", "OK")
 		y.says("root", "1", "access enable", "OK")
 		y.says("cron", "123", "cluster snapshot save DIR/all.tar --all",
-			"on machine a; no file was written, because it would lack a, b, c, shop")
+			"on machine a; no file was written, because it would lack a, b, c and shop")
 	})
 }
 

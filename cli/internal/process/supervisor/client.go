@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
@@ -77,7 +78,7 @@ func Do(ctx context.Context, dir string, op Operation, id core.NodeID) (Status, 
 		var at contact
 		if err := Load(contactPath(dir), &at); err == nil {
 			return at.send(ctx, op, id)
-		} else if !errors.Is(err, fs.ErrNotExist) || Sleep(ctx) != nil {
+		} else if !errors.Is(err, fs.ErrNotExist) || sleep.For(ctx, Pause) != nil {
 			return Status{}, err
 		}
 	}
@@ -124,18 +125,8 @@ func Down(ctx context.Context, dir string) error {
 		if err != nil && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, io.ErrUnexpectedEOF) {
 			return err
 		}
-		if late := Sleep(ctx); late != nil {
+		if late := sleep.For(ctx, Pause); late != nil {
 			return errors.Join(fmt.Errorf("the cluster in %s has not stopped: %w", dir, late), err)
 		}
-	}
-}
-
-// Sleep waits for Pause. It returns the error of ctx if that ends first.
-func Sleep(ctx context.Context) error {
-	select {
-	case <-time.After(Pause):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

@@ -23,7 +23,10 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // The environment variables that select the role of a process.
@@ -152,8 +155,8 @@ func (s *Supervisor) child(id core.NodeID) (*child, error) {
 		for _, p := range s.plan.Nodes {
 			ids = append(ids, p.ID)
 		}
-		return nil, &core.Failure{Code: "invalid",
-			Message: fmt.Sprintf("there is no node %d; the nodes are %v", id, ids)}
+		return nil, &core.Failure{Code: "invalid", Message: fmt.Sprintf(
+			"there is no node %d; the nodes are %s", id, english.WordSeries(quote.Each(ids), "and"))}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

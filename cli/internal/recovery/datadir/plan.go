@@ -161,7 +161,7 @@ func (v *recovery) commands() []string {
 	var ids []string
 	destroyed := ""
 	if len(v.Lost) > 0 {
-		destroyed = " --destroyed " + strings.ReplaceAll(strings.Trim(fmt.Sprint(v.Lost), "[]"), " ", ",")
+		destroyed = " --destroyed " + strings.Join(quote.Each(v.Lost), ",")
 	}
 	for _, s := range v.Recovery.Survivors {
 		held = append(held, fmt.Sprintf("%d=%d.%d", s.Node, s.Last.Term, s.Last.Index))

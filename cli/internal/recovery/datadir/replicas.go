@@ -7,7 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -62,11 +63,10 @@ const maxNamed = 8
 
 // Some returns the names of machines for a message. It only counts those beyond the first few.
 func Some(names []string) string {
-	text := strings.Join(names[:min(len(names), maxNamed)], ", ")
-	if len(names) > maxNamed {
-		text += fmt.Sprintf(" and %d more", len(names)-maxNamed)
+	if more := len(names) - maxNamed; more > 0 {
+		names = append(names[:maxNamed:maxNamed], fmt.Sprint(more, " more"))
 	}
-	return text
+	return english.WordSeries(names, "and")
 }
 
 // renewReplicas gives each replica of another machine a new disk id, so that its earlier votes and

@@ -9,6 +9,8 @@ import (
 	"runtime/metrics"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/garbage"
@@ -61,8 +63,8 @@ func (r *replay) checkNeed(s *Span) error {
 	limit := r.memory.limit
 	if err == nil && !r.hasWarned && s.Report.Size > limit.usable()/r.copies() {
 		r.hasWarned = true
-		r.warn("the replay may need about %d MiB of memory, by the present size of the machine, and "+
-			"this process may use %v", s.Report.Size*r.copies()>>20, limit)
+		r.warn("the replay may need about %s of memory, by the present size of the machine, and "+
+			"this process may use %v", size(s.Report.Size*r.copies()), limit)
 	}
 	return err
 }
@@ -74,12 +76,15 @@ func (r *replay) checkCopies(bytes int64) error {
 	case bytes <= limit.usable()/n:
 		return nil
 	case n > 1:
-		return limit.refusal("%d copies of the machine need at least %d MiB of memory", n, n*bytes>>20)
+		return limit.refusal("%d copies of the machine need at least %s of memory", n, size(n*bytes))
 	}
-	return limit.refusal("the replay needs at least %d MiB of memory", bytes>>20)
+	return limit.refusal("the replay needs at least %s of memory", size(bytes))
 }
 
 func (r *replay) copies() int64 { return int64(max(r.options.Copies, 1)) }
+
+// size formats an amount of memory. What other processes leave may be negative.
+func size(bytes int64) string { return humanize.IBytes(uint64(max(bytes, 0))) }
 
 // limit is the memory that the process may use.
 type limit struct {
@@ -114,7 +119,7 @@ func findHardLimit() limit {
 }
 
 // String returns the limit and its source.
-func (l limit) String() string { return fmt.Sprintf("%d MiB (%s)", l.bytes>>20, l.by) }
+func (l limit) String() string { return fmt.Sprintf("%s (%s)", size(l.bytes), l.by) }
 
 func (l limit) reserve() int64 { return min(l.bytes/reserveShare, maxReserve) }
 
@@ -123,9 +128,9 @@ func (l limit) usable() int64 { return l.bytes - 2*l.reserve() }
 
 // refusal returns an ErrMemory that begins with what is needed.
 func (l limit) refusal(format string, args ...any) error {
-	return exit.Mark(fmt.Errorf("%s, but this process may use %v, of which %d MiB must stay free; "+
+	return exit.Mark(fmt.Errorf("%s, but this process may use %v, of which %s must stay free; "+
 		"raise that limit, or run the command on a host with more memory",
-		fmt.Sprintf(format, args...), l, 2*l.reserve()>>20), ErrMemory)
+		fmt.Sprintf(format, args...), l, size(2*l.reserve())), ErrMemory)
 }
 
 // gauge compares the memory of the process with its limit. One goroutine uses it at a time.
@@ -154,7 +159,7 @@ func (g *gauge) check() error {
 	}
 	debug.FreeOSMemory()
 	if used := memoryInUse(); used > g.limit.usable() {
-		g.err = g.limit.refusal("the replay needs more than %d MiB of memory", used>>20)
+		g.err = g.limit.refusal("the replay needs more than %s of memory", size(used))
 	}
 	return g.err
 }

@@ -25,10 +25,10 @@ func TestOnlyAStateThatCannotFitIsRefusedBeforehand(t *testing.T) {
 		{950 * mib, Report{}, Moment{Before: 20}, 0, "at least 950 MiB of memory, but this process " +
 			"may use 1000 MiB (a test)"},
 		{500 * mib, Report{}, Moment{Before: 20}, 2, "2 copies of the machine need at least 1000 MiB"},
-		{0, large, Moment{IsLatest: true}, 0, "at least 2000 MiB"},
-		{0, large, Moment{At: time.Unix(30, 0)}, 0, "at least 2000 MiB"},
-		{0, large, Moment{Before: 30}, 0, "at least 1936 MiB"},
-		{0, large, Moment{Before: 7}, 0, "warning: the replay may need about 4000 MiB"},
+		{0, large, Moment{IsLatest: true}, 0, "at least 2.0 GiB"},
+		{0, large, Moment{At: time.Unix(30, 0)}, 0, "at least 2.0 GiB"},
+		{0, large, Moment{Before: 30}, 0, "at least 1.9 GiB"},
+		{0, large, Moment{Before: 7}, 0, "warning: the replay may need about 3.9 GiB"},
 		{0, large, Moment{At: time.Unix(7, 0)}, 0, "warning: "},
 	} {
 		s := span(5, 30, 0)

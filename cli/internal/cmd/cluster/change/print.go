@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/members"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -67,20 +69,12 @@ func wouldStop(r core.ChangeReport) bool { return r.Before.Spare < 0 || r.After.
 
 // words formats a strength.
 func words(s core.Strength) string {
-	text := count(s.Voters, "voter")
+	text := english.Plural(s.Voters, "voter", "")
 	if s.Answer < s.Voters {
 		text += fmt.Sprintf(" (%d not answering)", s.Voters-s.Answer)
 	}
 	if s.Spare < 0 {
 		return text + fmt.Sprintf(", but a write needs %d", s.Majority)
 	}
-	return text + ", tolerates " + count(s.Spare, "failure")
-}
-
-// count formats a number of things.
-func count(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
+	return text + ", tolerates " + english.Plural(s.Spare, "failure", "")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -37,11 +38,9 @@ func awaitMember(ctx context.Context, o connect.Options, id core.NodeID, index c
 		default: // the nodes may be slow, so the next look gets the time of any request
 			w.options.Timeout = max(w.options.Timeout, o.Timeout)
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, pollEvery) != nil {
 			return exit.Mark(fmt.Errorf("node %d was added, but has not caught up yet; start it if it "+
 				"does not run, and see tidelock cluster why", id), ctx.Err())
-		case <-time.After(pollEvery):
 		}
 	}
 }
@@ -58,10 +57,8 @@ func isRunning(ctx context.Context, s *connect.Session, id core.NodeID) bool {
 		if m := among(g.Members, []core.NodeID{id}); len(m) == 0 || m[0].Match > 0 {
 			return len(m) > 0
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, pollEvery/4) != nil {
 			return false
-		case <-time.After(pollEvery / 4):
 		}
 	}
 }

@@ -285,6 +285,5 @@ func (r outcome) Text(w io.Writer) error {
 	return err
 }
 
-func list(ids []core.NodeID) string {
-	return strings.Trim(strings.ReplaceAll(fmt.Sprint(ids), " ", ","), "[]")
-}
+// list formats nodes as --destroyed takes them.
+func list(ids []core.NodeID) string { return strings.Join(quote.Each(ids), ",") }

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
@@ -152,10 +153,8 @@ func awaitCheck(ctx context.Context, c connect.Client, endpoint string, after ti
 		case f.Checks > 0 && f.AgoMS+f.TookMS <= waited.Milliseconds():
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pollTime):
+		if err := sleep.For(ctx, pollTime); err != nil {
+			return err
 		}
 	}
 }

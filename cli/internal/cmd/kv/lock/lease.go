@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -80,8 +81,8 @@ func (l *lease) acquire(ctx context.Context) error {
 		if l.Wait >= 0 {
 			nap = min(nap, l.Wait-time.Since(began))
 		}
-		if !sleep(ctx, nap) {
-			return ctx.Err()
+		if err := sleep.For(ctx, nap); err != nil {
+			return err
 		}
 	}
 }
@@ -119,7 +120,7 @@ func (l *lease) try(ctx context.Context, looks bool) error {
 
 // keep renews the lock and sends each outcome, until ctx ends. It does not use l.sent.
 func (l *lease) keep(ctx context.Context, sent time.Time, outcomes chan<- renewal) {
-	for next := sent.Add(l.TTL / 5 * renewAt); sleep(ctx, time.Until(next)); {
+	for next := sent.Add(l.TTL / 5 * renewAt); sleep.For(ctx, time.Until(next)) == nil; {
 		r := renewal{sent: time.Now()}
 		_, _, r.err = l.session.Do(ctx, connect.Command("renew", l.Name, l.owner, l.TTL.Milliseconds()))
 		next = r.sent.Add(l.TTL / 5 * renewAt)
@@ -158,13 +159,4 @@ func isGone(err error) bool { return hasCode(err, "not_held") || errors.Is(err, 
 func hasCode(err error, code string) bool {
 	f, ok := errors.AsType[*core.Failure](err)
 	return ok && f.Code == code
-}
-
-// sleep sleeps, and reports whether ctx has not ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

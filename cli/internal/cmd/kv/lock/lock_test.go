@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -36,7 +37,7 @@ type world struct {
 func (w *world) Do(ctx context.Context, r client.Request) (client.Reply, error) {
 	name, _, _ := strings.Cut(connecttest.Call(r), " [")
 	took, err := w.answer(name, time.Since(w.began))
-	if !sleep(ctx, took) {
+	if sleep.For(ctx, took) != nil {
 		return client.Reply{}, ctx.Err()
 	}
 	return client.Reply{Value: []byte{7}}, err

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 const (
@@ -52,10 +53,8 @@ func (r replicas) present(after core.Index) (moment.Span, bool) {
 		if !slices.ContainsFunc(blanks, isAsked) || time.Now().After(end) {
 			return moment.Span{}, false
 		}
-		select {
-		case <-r.ctx.Done():
+		if sleep.For(r.ctx, presentPause) != nil {
 			return moment.Span{}, false
-		case <-time.After(presentPause):
 		}
 	}
 }
