@@ -61,6 +61,8 @@ type Call struct {
 	Traceback []string `json:"traceback,omitempty"`
 	IsUndone  bool     `json:"undone,omitempty"` // by its failure, or that of its transaction
 
+	HasReturned bool `json:"-"` // it has neither failed nor begun to wait
+
 	Rows        []Row `json:"rows"` // what it has left changed
 	OmittedRows int   `json:"omitted_rows,omitempty"`
 
@@ -114,7 +116,7 @@ func rowOf(c journal.Change) Row {
 func (c *Call) end(o *outcome) {
 	c.Ending = o.ending()
 	if c.IsUndone = o.Failure != nil; !c.IsUndone {
-		c.Result = jsonOf(decode(o.Value))
+		c.HasReturned, c.Result = true, jsonOf(decode(o.Value))
 		if c.Kind == Route {
 			c.Ending = showResponse(o.Value)
 		}

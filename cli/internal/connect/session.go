@@ -217,6 +217,13 @@ func (s *Session) Encode(ctx context.Context, c Call) ([]byte, error) {
 func (s *Session) Ask(
 	ctx context.Context, kind core.RequestKind, data []byte,
 ) (any, client.Reply, error) {
+	return AskFor[any](ctx, s, kind, data)
+}
+
+// AskFor is Session.Ask with the result decoded into a T, by the rules of package govalue.
+func AskFor[T any](
+	ctx context.Context, s *Session, kind core.RequestKind, data []byte,
+) (result T, _ client.Reply, _ error) {
 	do := s.client.Do
 	if kind == core.RequestCommand && s.options.Wait > 0 {
 		do = s.wait
@@ -227,11 +234,10 @@ func (s *Session) Ask(
 		Target: s.options.Target, Local: s.options.Target != "",
 	})
 	if err != nil {
-		return nil, reply, err
+		return result, reply, err
 	}
-	value, err := govalue.Decode[any](reply.Value)
-	if err != nil {
-		return nil, reply, fmt.Errorf("decode reply of %s: %w", reply.Endpoint, err)
+	if result, err = govalue.Decode[T](reply.Value); err != nil {
+		err = fmt.Errorf("decode reply of %s: %w", reply.Endpoint, err)
 	}
-	return value, reply, nil
+	return result, reply, err
 }

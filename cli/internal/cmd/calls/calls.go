@@ -126,12 +126,17 @@ func command(
 	if err != nil {
 		return err
 	}
-	done, line := map[string]any{"index": reply.Index}, fmt.Sprintf("OK index=%d", reply.Index)
+	done := struct {
+		Call  string     `json:"call,omitempty"`
+		ID    string     `json:"id,omitempty"`
+		Index core.Index `json:"index"`
+	}{Call: call, Index: reply.Index}
+	line := fmt.Sprintf("OK index=%d", reply.Index)
 	if call != "" {
-		done["call"], line = call, line+" call="+quote.Terminal(call)
+		line += " call=" + quote.Terminal(call)
 	}
-	if id, ok := result.(string); ok {
-		done["id"], line = id, line+" id="+id
+	if done.ID, _ = result.(string); done.ID != "" {
+		line += " id=" + done.ID
 	}
 	if o.JSON {
 		return connect.PrintJSON(o.Out, done)

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -110,12 +111,12 @@ func (s *shell) request(ctx context.Context, words []string) (r client.Request, 
 }
 
 // send is exchange with a decoded result.
-func send(ctx context.Context, o connect.Options, r client.Request) (any, error) {
+func send[T any](ctx context.Context, o connect.Options, r client.Request) (decoded T, _ error) {
 	result, err := exchange(ctx, o, r)
 	if err != nil {
-		return nil, err
+		return decoded, err
 	}
-	return scripting.DecodeValue(result)
+	return govalue.Decode[T](result)
 }
 
 // exchange is replyTo with only the result.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timers"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/sleep"
@@ -113,16 +114,16 @@ func (s *shell) advance(ctx context.Context, args []string) error {
 // entries in which a schedule catches up do not count, because that ends by itself.
 func (s *shell) fireDue(ctx context.Context, now int64) error {
 	firstDue := func(kind string, limit int) (command any, _ error) {
-		page, err := s.inspect(ctx, reserved.Timers, limit, kind, "")
-		for _, t := range listOf(fieldOf(page, "timers")) {
-			if due, _ := fieldOf(t, "due").(int64); due <= now {
-				return listOf(fieldOf(t, "call"))[0], err
+		page, err := inspect[timers.Page](ctx, s, reserved.Timers, limit, kind, "")
+		for _, t := range page.Pending {
+			if t.Due <= now {
+				return t.Call[0], err
 			}
 		}
 		return nil, err
 	}
 	for left := maxFirings; left > 0; {
-		fired, err := send(ctx, s.Options.Options, client.Request{Data: scripting.Fire()})
+		fired, err := send[any](ctx, s.Options.Options, client.Request{Data: scripting.Fire()})
 		if err != nil || fired == int64(0) {
 			return err
 		}

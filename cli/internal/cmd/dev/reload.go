@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script"
 	"github.com/tidelock-raft/tidelock/cli/internal/input/scriptfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
@@ -148,23 +150,23 @@ func (s *shell) push(ctx context.Context) error {
 	o := script.PushOptions{Options: s.Options.Options, Language: s.Language}
 	var printed strings.Builder // by check
 	scriptfile.Warn(&printed, s.seen.script, scripting.NewestLanguage)
-	o.Err = newWarnings{s.Out, printed.String()}
+	lines := slices.Collect(strings.Lines(printed.String()))
+	o.Err = progress.Hidden{Writer: unrepeated{s.Out, lines}}
 	if err := script.Push(ctx, o, s.seen.script); err != nil {
 		return err
 	}
 	return errors.Join(s.loadServices(), s.refresh(ctx))
 }
 
-// newWarnings passes on the warnings of a push that were not printed before, and drops its other
-// messages. Each message is one write.
-type newWarnings struct {
+// unrepeated passes on the messages of a push that were not printed before. Each is one write.
+type unrepeated struct {
 	out     io.Writer
-	printed string
+	printed []string
 }
 
 // Write implements io.Writer.
-func (w newWarnings) Write(message []byte) (int, error) {
-	if !bytes.HasPrefix(message, []byte("warning: ")) || strings.Contains(w.printed, string(message)) {
+func (w unrepeated) Write(message []byte) (int, error) {
+	if slices.Contains(w.printed, string(message)) {
 		return len(message), nil
 	}
 	return w.out.Write(message)

@@ -1,18 +1,22 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script/eval"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timers"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -20,30 +24,21 @@ import (
 // maxShown is the number of rows, timers or events that a table shows. JSON has all.
 const maxShown = 50
 
-// inspect makes a reserved query.
-func (s *shell) inspect(ctx context.Context, name string, args ...any) (any, error) {
+// inspect makes a reserved query, and decodes its answer.
+func inspect[T any](ctx context.Context, s *shell, name string, args ...any) (answer T, _ error) {
 	data, err := scripting.EncodeCall(name, args...)
 	if err != nil {
-		return nil, err
+		return answer, err
 	}
-	return send(ctx, s.Options.Options, client.Request{Kind: core.RequestQuery, Data: data})
+	return send[T](ctx, s.Options.Options, client.Request{Kind: core.RequestQuery, Data: data})
 }
 
-// listOf returns the elements of a decoded list.
-func listOf(v any) []any {
-	list, _ := v.([]any)
-	return list
-}
-
-// fieldOf returns a field of a decoded table, or nil.
-func fieldOf(v any, name string) any {
-	fields, _ := v.(map[string]any)
-	return fields[name]
-}
+// record is a row of output, by the names of its columns.
+type record = map[string]any
 
 // show prints records as a table with a column for each of some fields, or as lines of JSON. A note
 // follows the table, unless it is empty.
-func (s *shell) show(records []any, note string, fields ...string) error {
+func (s *shell) show(records []record, note string, fields ...string) error {
 	if s.JSON {
 		for _, r := range records {
 			if err := connect.PrintValue(s.Out, true, r); err != nil {
@@ -58,7 +53,7 @@ func (s *shell) show(records []any, note string, fields ...string) error {
 	for _, r := range records {
 		cells := make([]string, len(fields))
 		for i, name := range fields {
-			cells[i] = quote.Terminal(connect.Text(fieldOf(r, name)))
+			cells[i] = quote.Terminal(connect.Text(r[name]))
 		}
 		fmt.Fprintln(table, strings.Join(cells, "\t"))
 	}
@@ -67,32 +62,37 @@ func (s *shell) show(records []any, note string, fields ...string) error {
 	return nil
 }
 
+// rowPage is the answer to reserved.Rows.
+type rowPage struct {
+	Rows   []struct{ Key, Value any } `msgpack:"rows"`
+	Owners []any                      `msgpack:"owners"`
+	Next   any                        `msgpack:"next"`
+}
+
 // showState lists the collections, or the first rows of one.
 func (s *shell) showState(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		all, err := s.inspect(ctx, reserved.Collections)
+		all, err := inspect[[]record](ctx, s, reserved.Collections)
 		if err != nil {
 			return err
 		}
-		return s.show(listOf(all), "", "name", "rows")
+		return s.show(all, "", "name", "rows")
 	}
 	fields := []string{"key", "value"}
 	for cursor := any(""); cursor != nil; {
-		page, err := s.inspect(ctx, reserved.Rows, args[0], strings.Join(args[1:], ""), cursor, maxShown)
+		page, err := inspect[rowPage](ctx, s, reserved.Rows, args[0], strings.Join(args[1:], ""), cursor,
+			maxShown)
 		if err != nil {
 			return err
 		}
-		var rows []any
-		owners, note := listOf(fieldOf(page, "owners")), ""
-		for i, row := range listOf(fieldOf(page, "rows")) {
-			pair := append(listOf(row), nil, nil)
-			record := map[string]any{"key": pair[0], "value": pair[1]}
-			if i < len(owners) {
-				record["owner"], fields = owners[i], []string{"owner", "key", "value"}
+		rows, note := make([]record, len(page.Rows)), ""
+		for i, row := range page.Rows {
+			rows[i] = record{"key": row.Key, "value": row.Value}
+			if i < len(page.Owners) {
+				rows[i]["owner"], fields = page.Owners[i], []string{"owner", "key", "value"}
 			}
-			rows = append(rows, record)
 		}
-		if cursor = fieldOf(page, "next"); cursor != nil {
+		if cursor = page.Next; cursor != nil {
 			note = fmt.Sprintf("these are the first %d rows; tidelock export %s prints all", len(rows),
 				quote.Shell(args[0]))
 		}
@@ -118,50 +118,65 @@ func (s *shell) eval(ctx context.Context, args []string) error {
 // showTimers lists the held timers, those that fire next, and the skipped times of schedules.
 func (s *shell) showTimers(ctx context.Context, _ []string) error {
 	if s.JSON {
-		if err := s.showAllTimers(ctx, "held", "held"); err != nil {
+		if err := s.showAllTimers(ctx, "held"); err != nil {
 			return err
 		}
-		return s.showAllTimers(ctx, "pending", "timers")
+		return s.showAllTimers(ctx, "pending")
 	}
-	page, err := s.inspect(ctx, reserved.Timers, maxShown)
+	page, err := inspect[timers.Page](ctx, s, reserved.Timers, maxShown)
 	if err != nil {
 		return err
 	}
-	held, _ := fieldOf(page, "held_count").(int64)
-	timers, note := append(listOf(fieldOf(page, "held")), listOf(fieldOf(page, "timers"))...), ""
-	if count, _ := fieldOf(page, "count").(int64); count+held > int64(len(timers)) {
-		note = fmt.Sprintf("these are the first %d of %d timers; tidelock timers list prints all",
-			len(timers), count+held)
-	}
-	for _, k := range listOf(fieldOf(page, "skipped")) {
-		note += fmt.Sprintf("\nskipped %v: %v", fieldOf(k, "command"), fieldOf(k, "message"))
-	}
-	for _, t := range timers {
-		due, _ := fieldOf(t, "due").(int64)
-		if fields, ok := t.(map[string]any); ok {
-			fields["due"] = time.UnixMilli(due).UTC().Format(time.RFC3339)
-			fields["in"] = time.UnixMilli(due).Sub(s.now()).Round(time.Second).String()
-			if code, isHeld := fields["code"]; isHeld {
-				fields["in"] = fmt.Sprint("held: ", code)
-			}
+	var rows []record
+	for i, t := range slices.Concat(page.Held, page.Pending) {
+		due := time.UnixMilli(t.Due)
+		in := due.Sub(s.now()).Round(time.Second).String()
+		if i < len(page.Held) {
+			in = "held: " + t.Code
 		}
+		rows = append(rows,
+			record{"due": due.UTC().Format(time.RFC3339), "in": in, "id": t.ID, "call": t.Call})
 	}
-	return s.show(timers, strings.TrimSpace(note), "due", "in", "id", "call")
+	note := ""
+	if count := page.PendingCount + page.HeldCount; count > len(rows) {
+		note = fmt.Sprintf("these are the first %d of %d timers; tidelock timers list prints all",
+			len(rows), count)
+	}
+	for _, k := range page.Skipped {
+		note += fmt.Sprintf("\nskipped %s: %s", k.Command, k.Message)
+	}
+	return s.show(rows, strings.TrimSpace(note), "due", "in", "id", "call")
 }
 
-// showAllTimers prints in JSON the timers of a kind, which the answers have in a field.
-func (s *shell) showAllTimers(ctx context.Context, kind, field string) error {
-	for after := any(""); ; {
-		page, err := s.inspect(ctx, reserved.Timers, maxShown, kind, after)
-		timers := listOf(fieldOf(page, field))
-		if err != nil || len(timers) == 0 {
+// showAllTimers prints in JSON the timers of a kind, with all fields that the machine gives them.
+func (s *shell) showAllTimers(ctx context.Context, kind string) error {
+	for after := ""; ; {
+		query, _ := scripting.EncodeCall(reserved.Timers, maxShown, kind, after) // a number and strings
+		answer, err := exchange(ctx, s.Options.Options,
+			client.Request{Kind: core.RequestQuery, Data: query})
+		if err != nil {
 			return err
 		}
-		if err := s.show(timers, ""); err != nil {
+		page, err := govalue.Decode[timers.Page](answer)
+		found := slices.Concat(page.Held, page.Pending)
+		if err != nil || len(found) == 0 {
 			return err
 		}
-		after = fieldOf(timers[len(timers)-1], "id")
+		whole, err := govalue.Decode[struct {
+			Held    []record `msgpack:"held"`
+			Pending []record `msgpack:"timers"`
+		}](answer)
+		if err = cmp.Or(err, s.show(slices.Concat(whole.Held, whole.Pending), "")); err != nil {
+			return err
+		}
+		after = found[len(found)-1].ID
 	}
+}
+
+// eventPage is the answer to reserved.Events.
+type eventPage struct {
+	Events []record `msgpack:"events"`
+	Next   []any    `msgpack:"next"`
 }
 
 // maxEventPages bounds the search for the newest events, as others may be emitted meanwhile.
@@ -173,15 +188,15 @@ func (s *shell) showEvents(ctx context.Context, args []string) error {
 	if len(args) > 0 {
 		topic = args[0]
 	}
-	var events []any
+	var events []record
 	next, count := []any{0, 0}, 0
 	for range maxEventPages {
-		page, err := s.inspect(ctx, reserved.Events, topic, next[0], nil, next[1])
+		page, err := inspect[eventPage](ctx, s, reserved.Events, topic, next[0], nil, next[1])
 		if err != nil {
 			return err
 		}
-		found := listOf(fieldOf(page, "events"))
-		if next = listOf(fieldOf(page, "next")); len(found) == 0 || len(next) != 2 {
+		found := page.Events
+		if next = page.Next; len(found) == 0 || len(next) != 2 {
 			break
 		}
 		events, count = append(events, found...), count+len(found)

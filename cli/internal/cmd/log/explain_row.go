@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -125,10 +126,12 @@ func (r *exactRow) findOwners(m *scripting.Machine) error {
 	if result.Failure != nil { // the script no longer declares the collection
 		return nil
 	}
-	answer, err := value.ToAny(result.Value)
-	page, _ := answer.(map[string]any)
-	about, _ := page["about"].(map[string]any)
-	switch r.owners, _ = about["of"].(string); {
+	page, err := govalue.Decode[struct {
+		About struct {
+			Of string `msgpack:"of"`
+		} `msgpack:"about"`
+	}](result.Value)
+	switch r.owners = page.About.Of; {
 	case r.owners != "" && r.owner == nil:
 		err = cmp.Or(err, exit.Usagef("the rows of %s are within those of %s; name one with --owner",
 			r.collection, r.owners))

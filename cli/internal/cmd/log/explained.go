@@ -119,7 +119,7 @@ func printCall(w io.Writer, c *rerun.Call) {
 	for _, call := range c.Traceback {
 		quote.Fprintf(w, "    at %s\n", call)
 	}
-	if c.IsUndone && strings.HasPrefix(c.Ending, "returns") {
+	if c.IsUndone && c.HasReturned {
 		fmt.Fprintln(w, "  undone, since its transaction has failed")
 	}
 	if len(c.Hottest) > 0 {

@@ -22,6 +22,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/byname"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -192,11 +193,11 @@ func describe(data []byte) string {
 		}
 		return strings.Join(words, " ")
 	}
+	if text, ok := describeRoute(data); ok {
+		return reserved.Route + " " + text
+	}
 	if value, err := scripting.DecodeValue(data); err == nil {
 		if call, ok := value.([]any); ok && len(call) > 0 {
-			if text, ok := describeRoute(call); ok {
-				return text
-			}
 			words := make([]string, len(call))
 			for i := range call {
 				words[i] = shorten(connect.Text(call[i]))
@@ -210,20 +211,31 @@ func describe(data []byte) string {
 	return shorten(string(data))
 }
 
-// describeRoute formats a decoded call if it is reserved.Route. It leaves out the path, the query
-// and the body, which may have secrets such as a link that cannot be guessed.
-func describeRoute(call []any) (text string, ok bool) {
-	request, ok := call[len(call)-1].(map[string]any)
-	if !ok || len(call) != 6 || call[0] != reserved.Route {
+// routeCall is a call of reserved.Route.
+type routeCall struct {
+	Name, Pattern, Webhook, Table, Delivery any
+	Request                                 struct {
+		Body any `msgpack:"body"`
+	}
+}
+
+// describeRoute formats the arguments of a call if it is reserved.Route. It leaves out the path,
+// the query and the body, which may have secrets such as a link that cannot be guessed.
+func describeRoute(data []byte) (text string, ok bool) {
+	if !reserved.IsRoute(data) {
 		return "", false
 	}
-	text = reserved.Route + " " + shorten(connect.Text(call[1]))
-	if call[2] != "" {
-		text += " webhook=" + shorten(connect.Text(call[2])) + " id=" + shorten(connect.Text(call[4]))
+	c, err := govalue.Decode[routeCall](data)
+	if err != nil {
+		return "", false
 	}
-	body, _ := request["body"].(string)
-	raw, _ := request["body"].([]byte)
-	return fmt.Sprintf("%s (a body of %d bytes)", text, len(body)+len(raw)), true
+	text = shorten(connect.Text(c.Pattern))
+	if c.Webhook != "" {
+		text += " webhook=" + shorten(connect.Text(c.Webhook))
+		text += " id=" + shorten(connect.Text(c.Delivery))
+	}
+	body, _ := c.Request.Body.(string)
+	return fmt.Sprintf("%s (a body of %d bytes)", text, len(body)), true
 }
 
 func shorten(s string) string {

@@ -190,10 +190,8 @@ func wordsOf(request []byte) string {
 	if _, ok := byname.FunctionOf(request); ok {
 		return ""
 	}
-	if nameOf(request) == reserved.Route {
-		if text, ok := strings.CutPrefix(describe(request), reserved.Route+" "); ok {
-			return labelled("route", text)
-		}
+	if text, ok := describeRoute(request); ok {
+		return labelled("route", text)
 	}
 	return labelled(kindOf(request), "")
 }

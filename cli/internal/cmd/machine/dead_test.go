@@ -8,12 +8,12 @@ import (
 )
 
 func TestTableLeavesOutDeadLearnersWithoutReplicas(t *testing.T) {
-	silent := func(id core.NodeID, note string) replica {
-		return replica{Node: id, Role: "unreachable", Note: note, Down: true}
+	silent := func(id core.NodeID, isLearner bool) replica {
+		return replica{Node: id, Role: "unreachable", isLearner: isLearner, Down: true}
 	}
 	all := list{
 		{Name: core.DefaultMachine, Replicas: []core.NodeID{1, 2, 3, 4}, Nodes: []replica{
-			silent(1, "learner"), silent(2, "learner"), silent(3, ""), {Node: 4, Note: "learner"},
+			silent(1, true), silent(2, true), silent(3, false), {Node: 4, isLearner: true},
 		}},
 		{Name: "shop", State: "ready", Replicas: []core.NodeID{2}},
 	}

@@ -86,6 +86,8 @@ type replica struct {
 	Drained bool        `json:"drained,omitempty"` // the node gets no new replicas
 	Down    bool        `json:"down,omitempty"`    // as Drained, until the node answers again
 	CutOff  bool        `json:"cut_off,omitempty"` // in place of Down, if the node is known to run
+
+	isLearner bool // of the default machine
 }
 
 // list has all machines, the default one first.
@@ -134,7 +136,7 @@ func (l list) deadLearners(runs func(core.NodeID) bool) (ids []core.NodeID) {
 			isOnNode := slices.Contains(m.Replicas, r.Node) || slices.Contains(m.MovingFrom, r.Node)
 			return isOnNode && m.State != "dropping"
 		})
-		if r.Note == "learner" && !runs(r.Node) && !isPlaced {
+		if r.isLearner && !runs(r.Node) && !isPlaced {
 			ids = append(ids, r.Node)
 		}
 	}
@@ -188,7 +190,7 @@ func defaultOf(v *diagnose.View) machine {
 		if r.Member == nil {
 			continue
 		}
-		row := replica{Node: r.ID, Role: "unreachable"}
+		row := replica{Node: r.ID, Role: "unreachable", isLearner: r.Member.Role == "learner"}
 		if r.Member.Role != "voter" {
 			row.Note = r.Member.Role
 		}

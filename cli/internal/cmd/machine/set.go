@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -117,15 +118,20 @@ type settings struct {
 
 // Text implements connect.Result.
 func (r settings) Text(w io.Writer) error {
-	text := quote.Sprintf("OK machine=%s", r.Machine)
+	words := append([]string{quote.Sprintf("OK machine=%s", r.Machine)}, r.words()...)
+	_, err := fmt.Fprintln(w, strings.Join(words, " "))
+	return err
+}
+
+// words returns the settings as NAME=VALUE.
+func (r settings) words() (list []string) {
 	if r.MaxSize != nil {
-		text += " max-size=" + maxSizeText(*r.MaxSize)
+		list = append(list, "max-size="+maxSizeText(*r.MaxSize))
 	}
 	if r.Replicas != nil {
-		text += " replicas=" + joined(r.Replicas)
+		list = append(list, "replicas="+joined(r.Replicas))
 	}
-	_, err := fmt.Fprintln(w, text)
-	return err
+	return list
 }
 
 // maxSizeText formats a size limit as --max-size takes it.

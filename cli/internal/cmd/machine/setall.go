@@ -156,11 +156,8 @@ func (t *setter) setOne(ctx context.Context, m *fleet.Machine, o connect.Options
 	if t.moves {
 		m.Group, result.Replicas = g, g.Replicas
 	}
-	var text strings.Builder
-	err = result.Text(&text)
-	m.Result = result
-	m.Text = strings.TrimSpace(strings.TrimPrefix(text.String(), "OK machine="+m.Name))
-	return err
+	m.Result, m.Text = result, strings.Join(result.words(), " ")
+	return nil
 }
 
 // placed returns a move for each replica of the machines that were placed.

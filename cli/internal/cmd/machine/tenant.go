@@ -2,7 +2,6 @@ package machine
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -87,8 +86,18 @@ func versionBefore(
 	return 0
 }
 
+// runningScript is a part of the answer to scripting.EncodeScript.
+type runningScript struct {
+	History []pastScript `msgpack:"history"`
+}
+
+type pastScript struct {
+	Version int    `msgpack:"version"`
+	Hash    string `msgpack:"hash"`
+}
+
 // pastScripts returns the scripts that the machine of o has run before this one, the newest first.
-func pastScripts(ctx context.Context, o connect.Options) (all []diagnose.ScriptID, _ error) {
+func pastScripts(ctx context.Context, o connect.Options) ([]pastScript, error) {
 	o.NoSession = true
 	s, err := o.Open()
 	if err != nil {
@@ -96,13 +105,6 @@ func pastScripts(ctx context.Context, o connect.Options) (all []diagnose.ScriptI
 	}
 	defer s.Close()
 	query, _ := scripting.EncodeScript() // it has no arguments
-	answer, _, err := s.Ask(ctx, core.RequestQuery, query)
-	running, _ := answer.(map[string]any)
-	history, _ := running["history"].([]any)
-	for _, one := range history {
-		fields, _ := one.(map[string]any)
-		version, _ := fields["version"].(int64)
-		all = append(all, diagnose.ScriptID{Version: int(version), Hash: fmt.Sprint(fields["hash"])})
-	}
-	return all, err
+	running, _, err := connect.AskFor[runningScript](ctx, s, core.RequestQuery, query)
+	return running.History, err
 }

@@ -112,6 +112,9 @@ type function struct {
 	isTrial bool // it is neither, but a trial of convert
 }
 
+// succeeded is the outcome in a luatest.Tally of a call without a failure.
+const succeeded = "ok"
+
 // tally has the results of the calls of a function.
 type tally struct {
 	results        luatest.Tally
@@ -134,7 +137,7 @@ func (all tallies) count(op *sim.Operation, f *core.Failure) {
 	t := all.of(function{name: op.Name, isQuery: op.Query})
 	t.calls++
 	if f == nil {
-		t.results["ok"]++
+		t.results[succeeded]++
 		return
 	}
 	t.results[f.Code]++
@@ -214,7 +217,7 @@ func (all tallies) untested(m *machine) (reasons []string, subject string) {
 			names = append(names, f.name)
 		}
 	}
-	if sum := commands.sum(); sum["ok"] == 0 {
+	if sum := commands.sum(); sum[succeeded] == 0 {
 		if m.tests == nil {
 			first += "; write a workload"
 		}

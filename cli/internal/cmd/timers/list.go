@@ -2,8 +2,10 @@ package timers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -131,35 +133,22 @@ func pageOf(
 	if err != nil {
 		return nil, err
 	}
-	result, _, err := s.Ask(ctx, core.RequestQuery, query)
-	answer, _ := result.(map[string]any)
-	field := map[string]string{held: "held", pending: "timers", skipped: "skipped"}[state]
-	list, _ := answer[field].([]any)
-	for _, element := range list {
-		fields, _ := element.(map[string]any)
-		call, _ := fields["call"].([]any)
-		t := listed{
-			State: state, IsSchedule: fields["schedule"] == true, IsRun: fields["run"] == true,
-			IsRefused: fields["refused"] == true, HasMore: fields["more"] == true,
-			HasGaps: fields["gaps"] == true,
-		}
+	all, _, err := connect.AskFor[Page](ctx, s, core.RequestQuery, query)
+	for _, t := range slices.Concat(all.Held, all.Pending, all.Skipped) { // only that state has any
 		if state == skipped {
-			call, fields["due"] = []any{fields["command"]}, fields["first"]
+			t.Call, t.Due = []any{t.Command}, t.First
 		}
-		if t.ID, _ = fields["id"].(string); t.ID == "" || len(call) == 0 {
-			return nil, fmt.Errorf("the reply has %s, want a timer", connect.JSON(element))
+		if t.ID == "" || len(t.Call) == 0 {
+			return nil, errors.New("the reply has a timer without an id or a call")
 		}
-		t.Command, _ = call[0].(string)
-		t.Arguments, t.text = value.ToJSON(call[1:]), connect.JSON(call[1:])
-		t.Code, _ = fields["code"].(string)
-		t.Message, _ = fields["message"].(string)
-		t.Due, _ = fields["due"].(int64)
-		t.Failures, _ = fields["failures"].(int64)
-		t.Retry, _ = fields["retry"].(int64)
-		t.Reason, _ = fields["reason"].(string)
-		t.Last, _ = fields["last"].(int64)
-		t.Count, _ = fields["count"].(int64)
-		page = append(page, t)
+		command, _ := t.Call[0].(string)
+		page = append(page, listed{
+			ID: t.ID, State: state, Due: t.Due, Command: command,
+			Arguments: value.ToJSON(t.Call[1:]), text: connect.JSON(t.Call[1:]),
+			IsSchedule: t.IsSchedule, IsRun: t.IsRun, IsRefused: t.IsRefused,
+			Reason: t.Reason, Last: t.Last, Count: t.Count, HasMore: t.HasMore, HasGaps: t.HasGaps,
+			Failures: t.Failures, Code: t.Code, Message: t.Message, Retry: t.Retry,
+		})
 	}
 	return page, err
 }

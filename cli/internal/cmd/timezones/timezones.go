@@ -102,8 +102,17 @@ func encodeUpdate(path, release string, allowsOlder bool) ([]byte, error) {
 	return s.EncodeUpdate(allowsOlder)
 }
 
-// answer is the table that a machine returns, with its name.
-type answer = map[string]any
+// answer is the answer to reserved.TimeZones, with the name of the machine.
+type answer struct {
+	Changed  []string   `json:"changed,omitzero"` // of an update
+	Frozen   string     `json:"frozen,omitzero"`
+	Index    core.Index `json:"index"`
+	Kept     []string   `json:"kept,omitzero"` // of an update
+	Machine  string     `json:"machine"`
+	Previous string     `json:"previous,omitzero"` // of an update
+	Release  string     `json:"release"`
+	Zones    int        `json:"zones,omitzero"` // of the query
+}
 
 // request is a call of reserved.TimeZones, and the function that prints its answer as text.
 type request struct {
@@ -170,7 +179,7 @@ func namedMachines(ctx context.Context, o connect.Options) (names []string, _ er
 func (r request) sendTo(ctx context.Context, o connect.Options, isOneOfAll bool) error {
 	machine := cmp.Or(o.OnMachine, core.DefaultMachine)
 	return o.With(func(s *connect.Session) error {
-		result, reply, err := s.Ask(ctx, r.kind, r.data)
+		a, reply, err := connect.AskFor[answer](ctx, s, r.kind, r.data)
 		f, _ := errors.AsType[*core.Failure](err)
 		switch {
 		case f != nil && (f.Code == scripting.UnknownCommand || f.Code == scripting.UnknownQuery):
@@ -188,13 +197,9 @@ func (r request) sendTo(ctx context.Context, o connect.Options, isOneOfAll bool)
 		case err != nil:
 			return err
 		}
-		a, ok := result.(answer)
-		if !ok {
-			return fmt.Errorf("the reply of %s is %T, want a table", reply.Endpoint, result)
-		}
-		a["machine"] = machine
+		a.Machine = machine
 		if r.kind == core.RequestCommand {
-			a["index"] = reply.Index
+			a.Index = reply.Index
 		}
 		if o.JSON {
 			return connect.PrintJSON(o.Out, a)
@@ -205,44 +210,39 @@ func (r request) sendTo(ctx context.Context, o connect.Options, isOneOfAll bool)
 
 // warnIfFrozen warns if the script of a machine does not follow its zone rules.
 func warnIfFrozen(o connect.Options, a answer) {
-	if frozen, ok := a["frozen"]; ok {
+	if a.Frozen != "" {
 		quote.Fprintf(o.Err, "warning: the script of machine %v has the rules of %v instead, until it "+
 			"runs in version 9 of the language and without version 1 of the library time\n",
-			a["machine"], frozen)
+			a.Machine, a.Frozen)
 	}
 }
 
 func printRelease(o connect.Options, a answer) error {
 	warnIfFrozen(o, a)
-	_, err := quote.Fprintf(o.Out, "machine=%v release=%v index=%v zones=%v\n", a["machine"],
-		a["release"], a["index"], a["zones"])
+	_, err := quote.Fprintf(o.Out, "machine=%v release=%v index=%v zones=%v\n", a.Machine,
+		a.Release, a.Index, a.Zones)
 	return err
 }
 
 func printUpdate(o connect.Options, a answer) error {
 	warnIfFrozen(o, a)
-	changed, _ := a["changed"].([]any)
-	if kept, _ := a["kept"].([]any); len(kept) > 0 {
+	if len(a.Kept) > 0 {
 		quote.Fprintf(o.Err, "warning: machine %v keeps its rules for the zones that %v lacks: %s\n",
-			a["machine"], a["release"], listed(kept))
+			a.Machine, a.Release, listed(a.Kept))
 	}
 	_, err := quote.Fprintf(o.Out, "OK machine=%v release=%v previous=%v index=%v changed=%d\n",
-		a["machine"], a["release"], a["previous"], a["index"], len(changed))
-	if len(changed) > 0 {
-		_, err = quote.Fprintf(o.Out, "changed: %s\n", listed(changed))
+		a.Machine, a.Release, a.Previous, a.Index, len(a.Changed))
+	if len(a.Changed) > 0 {
+		_, err = quote.Fprintf(o.Out, "changed: %s\n", listed(a.Changed))
 	}
 	return err
 }
 
 // listed returns the first names of some zones.
-func listed(zones []any) string {
-	var names []string
-	for _, name := range zones[:min(len(zones), maxShown)] {
-		names = append(names, fmt.Sprint(name))
-	}
+func listed(zones []string) string {
+	text := strings.Join(zones[:min(len(zones), maxShown)], ", ")
 	if len(zones) > maxShown {
-		return fmt.Sprintf("%s and %d more; --output json lists all", strings.Join(names, ", "),
-			len(zones)-maxShown)
+		text += fmt.Sprintf(" and %d more; --output json lists all", len(zones)-maxShown)
 	}
-	return strings.Join(names, ", ")
+	return text
 }

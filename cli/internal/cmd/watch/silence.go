@@ -2,7 +2,6 @@ package watch
 
 import (
 	"context"
-	"encoding/json"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -36,39 +35,29 @@ func (o Options) warnIfMute(ctx context.Context, c connect.Client) {
 	if o.Query != reserved.Events || strings.HasPrefix(prefix, "@") || !o.isMute(ctx, c) {
 		return
 	}
-	if !shellWord().MatchString(prefix) {
-		prefix = "'" + strings.ReplaceAll(prefix, "'", `'\''`) + "'"
-	}
 	quote.Fprintf(o.Err, "watch: this machine emits no events; to follow changes of keys, use: "+
-		"watch --keys %s\n", prefix)
+		"watch --keys %s\n", quote.Shell(prefix))
 }
 
-var (
-	shellWord = quote.Pattern(`^[\w./:@-]+$`)
-	emitWord  = quote.Pattern(`\bemit\b`)
-)
+var emitWord = quote.Pattern(`\bemit\b`)
 
 // isMute reports whether the script never names emit. For a user who may not read the source, it
 // reports whether it is the key-value machine.
 func (o Options) isMute(ctx context.Context, c connect.Client) bool {
-	ask := func(query []byte) (any, error) {
-		reply, err := c.Do(ctx, client.Request{
+	ask := func(query []byte) (client.Reply, error) {
+		return c.Do(ctx, client.Request{
 			Kind: core.RequestQuery, Level: core.Stale, Data: query, Target: o.Target,
 		})
-		if err != nil {
-			return nil, err
-		}
-		return govalue.Decode[any](reply.Value)
 	}
 	query, _ := scripting.EncodeScript() // it has no arguments that could be invalid
-	answer, err := ask(query)
+	reply, err := ask(query)
 	if !core.IsDenied(err) {
-		fields, _ := answer.(map[string]any)
-		source, ok := fields["source"].(string)
-		return ok && !emitWord().MatchString(source)
+		running, err := govalue.Decode[struct {
+			Source string `msgpack:"source"`
+		}](reply.Value)
+		return err == nil && running.Source != "" && !emitWord().MatchString(running.Source)
 	}
-	answer, _ = ask(api.DescribeQuery()) // without an answer, nothing is known
-	text, _ := answer.(string)
-	var d core.Description
-	return json.Unmarshal([]byte(text), &d) == nil && d.Name == "kv"
+	reply, _ = ask(api.DescribeQuery()) // without an answer, nothing is known
+	d, err := api.DecodeDescription(reply.Value)
+	return err == nil && d.Name == "kv"
 }

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 
 	"github.com/urfave/cli/v2"
@@ -177,8 +178,10 @@ func (p *printer) print(e api.Event) error {
 	if err != nil {
 		return fmt.Errorf("decode event: %w", err)
 	}
-	if fields, ok := v.(map[string]any); ok && fields["op"] == nil && fields["value"] == nil {
-		fields["value"] = nil // an event always has one
+	if fields, ok := v.(map[string]any); ok && p.options.Query == reserved.Events {
+		event := map[string]any{"value": nil} // the machine leaves out nil, but an event has a value
+		maps.Copy(event, fields)
+		v = event
 	}
 	if err := connect.PrintValue(p.options.Out, true, v); err != nil {
 		return err

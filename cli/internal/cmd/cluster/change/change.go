@@ -179,6 +179,7 @@ func run(ctx, moving context.Context, o Options) (outcome, error) {
 			return outcome{}, err
 		}
 		out.Start, out.added = start(step, report.Members, &status), step.Node
+		out.certName = certName(step.Node, &status)
 		for _, b := range blanks(&status) {
 			out.Notes = append(out.Notes, b.note)
 		}

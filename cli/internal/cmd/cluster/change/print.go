@@ -10,7 +10,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/members"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
-	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // outcome is the result of a change in JSON.
@@ -24,7 +23,8 @@ type outcome struct {
 	added  core.NodeID
 	leader core.NodeID
 
-	isRunning bool // the added node answers, so a person needs no Start
+	isRunning bool   // the added node answers, so a person needs no Start
+	certName  string // see certName
 }
 
 // Text implements connect.Result.
@@ -52,12 +52,9 @@ func (o outcome) Text(w io.Writer) error {
 		for _, note := range o.Notes {
 			quote.Fprintf(&b, "%s\n", note)
 		}
-		if name := secure.Name(o.added); strings.Contains(o.Start, tlsCert+" ") {
-			if !strings.Contains(o.Start, name) { // the nodes may share the file
-				name += ", unless it is the shared one,"
-			}
+		if o.certName != "" {
 			quote.Fprintf(&b, "its certificate needs the name %s and the same CA as the other nodes\n",
-				name)
+				o.certName)
 		}
 	}
 	_, err := io.WriteString(w, b.String())

@@ -100,6 +100,20 @@ func own(flag, value string, theirs, its core.NodeID) string {
 	return dir + strings.Replace(file, secure.Name(theirs), secure.Name(its), 1)
 }
 
+// certName says which name the certificate of the added node needs; empty: it needs none.
+func certName(added core.NodeID, as *core.NodeStatus) (text string) {
+	for flag, path := range as.Flags {
+		switch name := secure.Name(added); {
+		case !strings.HasSuffix(flag, tlsCert):
+		case own(flag, path, as.Node, added) != path:
+			return name
+		default: // the nodes may share the file
+			text = name + ", unless it is the shared one,"
+		}
+	}
+	return text
+}
+
 // besides returns the running transports without that of the address.
 func besides(addr core.Addr, running string) []string {
 	names := strings.Split(running, ",")

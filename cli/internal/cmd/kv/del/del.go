@@ -4,7 +4,6 @@ package del
 import (
 	"context"
 	"fmt"
-	"strconv"
 
 	"github.com/urfave/cli/v2"
 
@@ -62,23 +61,27 @@ func deleteIf(ctx context.Context, o Options, revision uint64) error {
 	})
 }
 
+// deletion is the result of the command del_prefix.
+type deletion struct {
+	Deleted *int64 `msgpack:"deleted"`
+	HasMore bool   `msgpack:"more"`
+}
+
 func deletePrefix(ctx context.Context, o Options) error {
 	return keyvalue.With(o.Options, func(s keyvalue.Session) error {
 		for total := int64(0); ; {
-			result, reply, err := s.Do(ctx, connect.Command("del_prefix", o.Key))
+			result, reply, err := keyvalue.DoFor[deletion](ctx, s, connect.Command("del_prefix", o.Key))
 			if err != nil {
 				if total > 0 {
 					fmt.Fprintf(o.Err, "%d keys were deleted before the error\n", total)
 				}
 				return err
 			}
-			fields, _ := result.(map[string]any)
-			n, err := strconv.ParseInt(connect.Text(fields["deleted"]), 10, 64)
-			if err != nil {
-				return keyvalue.Unexpected("del_prefix", result)
+			if result.Deleted == nil {
+				return keyvalue.Unexpected("del_prefix", reply)
 			}
-			total += n
-			if fields["more"] != true {
+			total += *result.Deleted
+			if !result.HasMore {
 				return keyvalue.Print(o.Options, "deleted", total, reply)
 			}
 		}

@@ -86,13 +86,23 @@ type entries struct {
 }
 
 func (e entries) run(ctx context.Context) error {
+	if e.JSON {
+		return printEntries(ctx, e, e.printJSON)
+	}
+	return printEntries(ctx, e, e.printText)
+}
+
+// printEntries decodes each entry into a T, which is nil for a missing key, and prints it.
+func printEntries[T any](
+	ctx context.Context, e entries, printTo func(io.Writer, T, core.Index) error,
+) error {
 	return keyvalue.With(e.Options.Options, func(s keyvalue.Session) error {
 		out := keyvalue.NewOutput(e.Out)
-		print := func(entry any, index core.Index) error { return e.print(out, entry, index) }
+		print := func(entry T, index core.Index) error { return printTo(out, entry, index) }
 		if e.isPrefix {
-			return cmp.Or(s.Each(ctx, "list", "entries", e.Key, print), out.Flush())
+			return cmp.Or(keyvalue.Each(ctx, s, "list", e.Key, print), out.Flush())
 		}
-		entry, reply, err := s.Do(ctx, connect.Query("entry", e.Key))
+		entry, reply, err := keyvalue.DoFor[T](ctx, s, connect.Query("entry", e.Key))
 		if err != nil {
 			return err
 		}
@@ -100,27 +110,38 @@ func (e entries) run(ctx context.Context) error {
 	})
 }
 
-// print prints a result of the query entry.
-func (e entries) print(w io.Writer, entry any, index core.Index) error {
-	fields, ok := entry.(map[string]any)
-	switch {
-	case entry == nil:
-		return connect.PrintValue(w, e.JSON, nil)
-	case !ok:
-		return keyvalue.Unexpected("entry", entry)
-	case e.JSON:
-		if e.Applied {
-			fields["index"] = int64(index)
-		}
-		return connect.PrintValue(w, true, fields)
+// printJSON prints all fields that the machine has returned.
+func (e entries) printJSON(w io.Writer, fields map[string]any, index core.Index) error {
+	if fields == nil {
+		return connect.PrintValue(w, true, nil)
 	}
-	line := connect.Text(fields["value"])
+	if e.Applied {
+		fields["index"] = int64(index)
+	}
+	return connect.PrintValue(w, true, fields)
+}
+
+// entry is a result of the query entry.
+type entry struct {
+	Key      any    `msgpack:"key"`
+	Value    any    `msgpack:"value"`
+	Revision any    `msgpack:"revision"`
+	TTL      *int64 `msgpack:"ttl_ms"` // nil: the key does not expire
+}
+
+func (e entries) printText(w io.Writer, found *entry, index core.Index) error {
+	if found == nil {
+		return connect.PrintValue(w, false, nil)
+	}
+	line := connect.Text(found.Value)
 	if e.isPrefix {
-		line = connect.Text(fields["key"]) + "\t" + line
+		line = connect.Text(found.Key) + "\t" + line
 	}
 	if e.hasDetails {
-		line += " revision=" + connect.Text(fields["revision"])
-		if ttl, err := time.ParseDuration(connect.Text(fields["ttl_ms"]) + "ms"); err == nil {
+		line += " revision=" + connect.Text(found.Revision)
+	}
+	if e.hasDetails && found.TTL != nil {
+		if ttl, err := time.ParseDuration(fmt.Sprint(*found.TTL, "ms")); err == nil { // it may overflow
 			line += " ttl=" + ttl.String()
 		}
 	}

@@ -39,7 +39,7 @@ func New(env connect.Env) *cli.Command {
 func run(ctx context.Context, o Options) error {
 	return keyvalue.With(o.Options, func(s keyvalue.Session) error {
 		out := keyvalue.NewOutput(o.Out)
-		err := s.Each(ctx, "list_keys", "keys", o.Prefix, func(key any, _ core.Index) error {
+		err := keyvalue.Each(ctx, s, "list_keys", o.Prefix, func(key any, _ core.Index) error {
 			return connect.PrintValue(out, o.JSON, key)
 		})
 		return cmp.Or(err, out.Flush())

@@ -3,6 +3,7 @@
 package keyvalue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,11 +34,19 @@ func With(o connect.Options, do func(Session) error) error {
 // Do makes a call and returns its result. If the script lacks the function, the failure says what
 // to do.
 func (s Session) Do(ctx context.Context, c connect.Call) (any, client.Reply, error) {
+	return DoFor[any](ctx, s, c)
+}
+
+// DoFor is Session.Do with the result decoded into a T.
+func DoFor[T any](ctx context.Context, s Session, c connect.Call) (T, client.Reply, error) {
 	data, err := s.Encode(ctx, c)
 	if err != nil {
-		return nil, client.Reply{}, err
+		return *new(T), client.Reply{}, err
 	}
-	result, reply, err := s.Ask(ctx, c.Kind, data)
+	result, reply, err := connect.AskFor[T](ctx, s.Session, c.Kind, data)
+	if errors.Is(err, value.ErrInvalid) {
+		err = Unexpected(c.Name, reply)
+	}
 	if f, ok := errors.AsType[*core.Failure](err); ok &&
 		(f.Code == scripting.UnknownCommand || f.Code == scripting.UnknownQuery) {
 		advice := "; this command requires the machine kv"
@@ -49,34 +58,43 @@ func (s Session) Do(ctx context.Context, c connect.Call) (any, client.Reply, err
 	return result, reply, err
 }
 
-// Each calls f for all items of a query with pages, which are in this field of its results, with
-// the index that the page reflects.
-func (s Session) Each(
-	ctx context.Context, query, field, prefix string, f func(item any, index core.Index) error,
+// page is a result of the query list, which has Entries, or of list_keys, which has Keys.
+type page[T any] struct {
+	Entries *[]T `msgpack:"entries"`
+	Keys    *[]T `msgpack:"keys"`
+	Next    any  `msgpack:"next"` // nil: it is the last page
+}
+
+// Each calls f for all items of the query list or list_keys, with the index that the page reflects.
+func Each[T any](
+	ctx context.Context, s Session, query, prefix string, f func(item T, index core.Index) error,
 ) error {
 	const pageSize = 5000
-	for from, more := any(nil), true; more; {
-		result, reply, err := s.Do(ctx, connect.Query(query, prefix, from, pageSize))
+	for from, more := any(nil), true; more; more = from != nil {
+		p, reply, err := DoFor[page[T]](ctx, s, connect.Query(query, prefix, from, pageSize))
 		if err != nil {
 			return err
 		}
-		page, _ := result.(map[string]any)
-		items, ok := page[field].([]any)
-		if !ok {
-			return Unexpected(query, result)
+		items := cmp.Or(p.Entries, p.Keys)
+		if items == nil {
+			return Unexpected(query, reply)
 		}
-		for _, item := range items {
+		for _, item := range *items {
 			if err := f(item, reply.Index); err != nil {
 				return err
 			}
 		}
-		from, more = page["next"]
+		from = p.Next
 	}
 	return nil
 }
 
 // Unexpected returns the error for a result that the machine kv would not give.
-func Unexpected(function string, result any) error {
+func Unexpected(function string, r client.Reply) error {
+	result, err := value.ToAny(r.Value)
+	if err != nil {
+		return fmt.Errorf("decode reply of %s: %w", r.Endpoint, err)
+	}
 	return fmt.Errorf("%s has returned %.200s, which is not what the machine kv returns", function,
 		connect.JSON(result))
 }

@@ -87,20 +87,23 @@ func (l *lease) acquire(ctx context.Context) error {
 	}
 }
 
+// holder is the result of the query holder.
+type holder struct {
+	Owner any `msgpack:"owner"`
+}
+
 // maxSlow is the number of times that the lock is taken with an answer too late to rely on.
 const maxSlow = 10
 
 // try takes the lock. With looks, it first asks who holds it, which adds no entry to the log.
 func (l *lease) try(ctx context.Context, looks bool) error {
 	if looks {
-		result, _, err := l.session.Do(ctx, connect.Query("holder", l.Name))
+		h, _, err := keyvalue.DoFor[*holder](ctx, l.session, connect.Query("holder", l.Name))
 		if err != nil {
 			return err
 		}
-		if holder, _ := result.(map[string]any); holder != nil && holder["owner"] != l.owner {
-			return &core.Failure{
-				Code: "held", Message: l.Name + " is held by " + connect.Text(holder["owner"]),
-			}
+		if h != nil && h.Owner != l.owner {
+			return &core.Failure{Code: "held", Message: l.Name + " is held by " + connect.Text(h.Owner)}
 		}
 	}
 	for range maxSlow {

@@ -40,6 +40,9 @@ func (w *world) Do(ctx context.Context, r client.Request) (client.Reply, error) 
 	if sleep.For(ctx, took) != nil {
 		return client.Reply{}, ctx.Err()
 	}
+	if name == "query holder" {
+		return client.Reply{Value: []byte{0xc0}}, err // nil: nobody
+	}
 	return client.Reply{Value: []byte{7}}, err
 }
 
