@@ -3,7 +3,6 @@ package connect
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,7 +12,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -52,8 +50,8 @@ func clusterVariable(files program.Files) string {
 func (o lockOptions) withoutFlags(
 	ctx context.Context, useDefaults func(*Options, *cli.Context) (core.Credentials, string, error),
 ) (in inherited, anonymous connector, err error) {
-	var report strings.Builder
-	e := Env{Streams: program.Streams{Out: io.Discard, Err: &report, Files: o.Files}, Connect: o.dial}
+	silent := program.Streams{Out: io.Discard, Err: io.Discard, Files: o.Files}
+	e := Env{Streams: silent, Connect: o.dial}
 	command := &cli.Command{Flags: slices.DeleteFunc(Flags(), func(f cli.Flag) bool {
 		return f.Names()[0] != "cluster" && !slices.Contains(connectionFlags, f.Names()[0])
 	})}
@@ -80,9 +78,8 @@ func (o lockOptions) withoutFlags(
 		}
 		return err
 	}
-	if program.Run(ctx, e.Streams, command, []string{"raft-client"}) != exit.OK {
-		first, _, _ := strings.Cut(report.String(), "\n")
-		return in, nil, errors.New(strings.TrimPrefix(first, "raft-client: "))
+	if err := program.Try(ctx, command, []string{"tidelock"}); err != nil {
+		return in, nil, err
 	}
 	return in, anonymous, nil
 }

@@ -51,7 +51,7 @@ func New(s program.Streams) *cli.Command {
 			"  tidelock gateway --listen :8001 --nodes 1=10.0.0.1:8101,2=10.0.0.2:8102\n" +
 			"  tidelock gateway --config config.ini",
 		Flags:  node.GatewayFlags(),
-		Action: func(c *cli.Context) error { return unattended(s, c) },
+		Action: func(c *cli.Context) error { return supervisor.ReportingError(unattended(s, c)) },
 	}
 }
 

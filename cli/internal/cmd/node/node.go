@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/config/monitored"
 	"github.com/tidelock-raft/tidelock/cli/internal/config/tlsflags"
+	"github.com/tidelock-raft/tidelock/cli/internal/process/supervisor"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/build"
@@ -54,7 +55,7 @@ func (o Options) Command(name string) *cli.Command {
 				return exit.Usagef("%s: unexpected argument %q; quote lists that have spaces", name,
 					c.Args().First())
 			}
-			return o.run(c)
+			return supervisor.ReportingError(o.run(c))
 		},
 	}
 }

@@ -327,16 +327,13 @@ func said(c *cli.Context, flags []cli.Flag) (words []string) {
 
 // parse calls use with the flags as another process would see them.
 func parse(c *cli.Context, flags []cli.Flag, words []string, use func(*cli.Context) error) error {
-	var text strings.Builder
 	var err error
 	command := &cli.Command{Name: "up", Flags: flags, Action: func(c *cli.Context) error {
 		err = use(c)
 		return nil
 	}}
-	s := program.Streams{Out: io.Discard, Err: &text}
-	if program.Run(c.Context, s, command, append([]string{"up"}, words...)) != exit.OK {
-		message, _, _ := strings.Cut(text.String(), "\n")
-		return exit.Usagef("%s", message)
+	if err := program.Try(c.Context, command, append([]string{"up"}, words...)); err != nil {
+		return exit.Usagef("up: %v", err)
 	}
 	return err
 }

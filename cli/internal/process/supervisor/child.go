@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,18 +18,13 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-const (
-	// stopTime is how long a node may take to stop before it is killed.
-	stopTime = 30 * time.Second
-	// lastBytes is how much of the end of a log is searched for the error of a process.
-	lastBytes = 8 << 10
-)
+// stopTime is how long a node may take to stop before it is killed.
+const stopTime = 30 * time.Second
 
 // process is an incarnation of this program whose standard error goes to a log.
 type process struct {
 	*exec.Cmd
-	log   *os.File
-	begin int64 // the size of the log at the start
+	log *os.File
 }
 
 // LogPath returns the path of the log of a node, or for zero of the gateway.
@@ -46,47 +41,39 @@ func prepare(args []string, variable, logPath string) (*process, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find this binary: %w", err)
 	}
-	log, err := os.OpenFile(logPath, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
+	log, err := os.OpenFile(logPath, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	p := &process{Cmd: exec.Command(program, args...), log: log}
 	p.Env, p.Stderr, p.SysProcAttr = append(os.Environ(), variable+"=1"), log, detached()
-	if p.begin, err = log.Seek(0, io.SeekEnd); err != nil {
-		return nil, errors.Join(err, log.Close())
-	}
 	return p, nil
 }
 
-// wait waits for the end of the process, and returns its last state.
-func (p *process) wait() State {
+// watch passes each state that the running process reports to update, and its other output to the
+// log. It returns the last state when the process has ended.
+func (p *process) watch(reports io.Reader, update func(*State)) State {
+	var problem string // see ReportingError
+	for lines := bufio.NewScanner(reports); lines.Scan(); {
+		state := new(State)
+		switch isState := json.Unmarshal(lines.Bytes(), state) == nil; {
+		case isState && state.PID != 0:
+			update(state)
+		case isState && state.Code != exit.OK && state.Problem != "":
+			problem = state.Problem
+		default:
+			_, _ = fmt.Fprintln(p.log, lines.Text()) // the output of a plugin
+		}
+	}
+	_, _ = io.Copy(p.log, reports) // what follows a line that is too long
 	err := p.Wait()
 	if err == nil {
 		return State{Problem: "stopped"}
 	}
-	state := State{Problem: err.Error(), Code: exit.Failed}
 	if code := p.ProcessState.ExitCode(); code > 0 {
-		state.Code = exit.Code(code)
-		if message := p.lastError(); message != "" {
-			state.Problem = message
-		}
+		return State{Problem: cmp.Or(problem, err.Error()), Code: exit.Code(code)}
 	}
-	return state
-}
-
-// lastError returns the last error that program.Report has written to the log, or an empty string.
-func (p *process) lastError() string {
-	end, _ := p.log.Seek(0, io.SeekEnd) // without it there is nothing to read
-	buf := make([]byte, max(min(end-p.begin, lastBytes), 0))
-	n, _ := p.log.ReadAt(buf, end-int64(len(buf)))
-	text := "\n" + string(buf[:n])
-	prefix := "\n" + strings.TrimSuffix(filepath.Base(p.Path), ".exe") + ": "
-	at := strings.LastIndex(text, prefix)
-	if at < 0 {
-		return ""
-	}
-	message, _, _ := strings.Cut(text[at+len(prefix):], "\nTry: ")
-	return strings.TrimSpace(message)
+	return State{Problem: err.Error(), Code: exit.Failed}
 }
 
 // child is a process of a node.
@@ -119,16 +106,10 @@ func (s *Supervisor) spawn(node Place) *child {
 	c.state.Store(new(starting(c.process.Process.Pid)))
 	go func() { // ends with the process
 		defer c.process.log.Close()
-		for lines := bufio.NewScanner(reports); lines.Scan(); {
-			if state := new(State); json.Unmarshal(lines.Bytes(), state) == nil && state.PID != 0 {
-				c.state.Store(state)
-				settle()
-			} else {
-				_, _ = fmt.Fprintln(c.process.log, lines.Text()) // the output of a plugin
-			}
-		}
-		_, _ = io.Copy(c.process.log, reports) // what follows a line that is too long
-		finish(c.process.wait())
+		finish(c.process.watch(reports, func(state *State) {
+			c.state.Store(state)
+			settle()
+		}))
 	}()
 	return c
 }

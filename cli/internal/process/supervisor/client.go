@@ -38,13 +38,17 @@ func Launch(plan Plan) (ended <-chan State, err error) {
 		return nil, err
 	}
 	p.Stdin = bytes.NewReader(text)
-	if err := p.Start(); err != nil {
+	reports, err := p.StdoutPipe()
+	if err == nil {
+		err = p.Start()
+	}
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start the gateway: %w", err), p.log.Close())
 	}
 	last := make(chan State, 1)
 	go func() { // ends with either process
 		defer p.log.Close()
-		last <- p.wait()
+		last <- p.watch(reports, func(*State) {})
 	}()
 	return last, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -51,6 +52,16 @@ func stateOf(status core.NodeStatus) State {
 		}
 	}
 	return state
+}
+
+// ReportingError returns the error with which a node or a gateway ends. If Launch or a Supervisor
+// has started this process, it also reports the error to that parent.
+func ReportingError(err error) error {
+	if err != nil && (IsAsked() || os.Getenv(supervisedVariable) != "") {
+		last := State{Problem: quote.Lines(err.Error()), Code: exit.Of(err)}
+		_ = json.NewEncoder(os.Stdout).Encode(last) // fails if the parent has ended
+	}
+	return err
 }
 
 // Attend connects a node to the supervisor that has started it, if one has. The context that it
