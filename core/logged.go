@@ -11,4 +11,15 @@ type LoggedProblem struct {
 	// an event, whose effect may be over.
 	Part    string `json:"part,omitempty"`
 	Warning bool   `json:"warning,omitempty"` // the line is no error
+
+	// Code is set for a line that a program acts on. It is the attribute ProblemCodeKey of the line.
+	Code string `json:"code,omitempty"`
 }
+
+const (
+	// ProblemCodeKey is the attribute of a log line that sets LoggedProblem.Code.
+	ProblemCodeKey = "problem_code"
+	// ProblemArchiveIncomplete is the LoggedProblem.Code of a node that deletes a replica of a dropped
+	// machine whose last writes the archive is not known to have.
+	ProblemArchiveIncomplete = "archive_incomplete"
+)

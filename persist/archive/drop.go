@@ -39,8 +39,8 @@ var errNotArchived = errors.New("the last entries, or a backup before them, were
 
 // Finish ends the uploads of a replica that is about to be deleted, and that RunLog and RunMachines
 // no longer get. While isAwaited reports that a drop waits for the replica, it completes the
-// archived log. It logs what may be missing, unless ctx ends; raft-client knows these lines by
-// their first words.
+// archived log. It logs what may be missing, unless ctx ends. Clients of 0.9 know these lines by
+// their first words, and later ones by their code.
 func (s *Scheduler) Finish(ctx context.Context, m Machine, isAwaited func() bool) {
 	limited, cancel := context.WithTimeout(ctx, dropTime)
 	defer cancel()
@@ -66,6 +66,7 @@ func (s *Scheduler) Finish(ctx context.Context, m Machine, isAwaited func() bool
 		}
 		done <- err
 	}()
+	lacks := a.log.With(core.ProblemCodeKey, core.ProblemArchiveIncomplete)
 	var abort <-chan time.Time
 	for looks, ended := time.Tick(minDropPause), limited.Done(); ; {
 		select {
@@ -77,13 +78,13 @@ func (s *Scheduler) Finish(ctx context.Context, m Machine, isAwaited func() bool
 			ended, abort = nil, time.After(abortTime)
 		case <-abort:
 			if ctx.Err() == nil {
-				a.log.Error("the archive of the dropped machine does not answer: it may lack the last " +
+				lacks.Error("the archive of the dropped machine does not answer: it may lack the last " +
 					"writes, and an upload may still arrive")
 			}
 			return
 		case err := <-done:
 			if err != nil && ctx.Err() == nil {
-				a.log.Error("the archive of the dropped machine may lack the last writes", "err", err)
+				lacks.Error("the archive of the dropped machine may lack the last writes", "err", err)
 			}
 			return
 		}

@@ -76,3 +76,11 @@ func HasFailedTLS(n core.DiscoveredNode) bool {
 
 // LacksLog reports whether a replica is closed because a rejoin has set its log aside.
 func LacksLog(r *directory.Replica) bool { return r.Error == directory.NoLog }
+
+// ProblemCode returns the code of a logged problem. Nodes of 0.9 do not set Code.
+func ProblemCode(p core.LoggedProblem) string {
+	if p.Code == "" && strings.HasPrefix(p.Text, "the archive of the dropped machine ") {
+		return core.ProblemArchiveIncomplete
+	}
+	return p.Code
+}

@@ -11,15 +11,12 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/core/sleep"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // dropPatience is the time between two looks for nodes that hold up a drop.
 const dropPatience = 2 * time.Second
-
-// lackLogged begins what a node logs if it deletes a replica that the archive is not known to have.
-// Released clients and nodes use these words too, so they never change.
-const lackLogged = "the archive of the dropped machine "
 
 // dropper is the part of client.Client that drop needs.
 type dropper interface {
@@ -91,7 +88,8 @@ func reportBackups(
 	var hasOthers bool
 	for _, s := range all {
 		for _, p := range s.Logged {
-			isLack := strings.HasPrefix(p.Text, lackLogged) && p.AgoMS <= time.Since(began).Milliseconds()
+			isLack := wire.ProblemCode(p) == core.ProblemArchiveIncomplete &&
+				p.AgoMS <= time.Since(began).Milliseconds()
 			if isLack && p.Machine == name {
 				quote.Fprintf(w, "warning: node %d: %s\n", s.Node, p.Text)
 				return

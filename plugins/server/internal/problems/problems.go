@@ -5,7 +5,8 @@
 //   - A line at level Warn or Error with the attribute "part" says that this part does not work. It
 //     is kept until the next line with the same part, which ends the problem if its level is Info.
 //
-// Of the attributes, only those that name an error are kept, because others may hold users' data.
+// Of the attributes, only those that name an error or its code are kept, because others may hold
+// users' data.
 package problems
 
 import (
@@ -121,6 +122,8 @@ func (h handler) lineOf(r slog.Record) line {
 			n.Text += ": " + a.Value.String()
 		case "part":
 			n.Part = a.Value.String()
+		case core.ProblemCodeKey:
+			n.Code = a.Value.String()
 		case "machine":
 			n.Machine = a.Value.String()
 		case "peer", "to":

@@ -52,3 +52,11 @@ func TestProblemsAreBounded(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestCodeOfALineIsKept(t *testing.T) {
+	var l List
+	l.Watch(slog.New(slog.DiscardHandler)).With(core.ProblemCodeKey, "odd").Error("so")
+	if got := l.Status(); len(got) != 1 || got[0].Code != "odd" || got[0].Text != "so" {
+		t.Errorf("got %+v, want the line so with the code odd", got)
+	}
+}
