@@ -1,5 +1,7 @@
 // Package restore is the command that begins a new cluster from a backup. Beside waiting nodes it
 // restores all machines (online.go). Otherwise it only creates the data directory of one node.
+//
+// The command machine restore, which adds a machine to a running cluster, is in package machine.
 package restore
 
 import (

@@ -1,4 +1,5 @@
-// Package backupurl parses the URLs of tidelock node --backup and of tidelock restore:
+// Package backupurl opens the URL of scheduled backups, and chooses the backups and archived logs
+// there that a restore needs. It parses the URLs of tidelock node --backup and tidelock restore:
 //
 //	s3://bucket/prefix?every=1h&keep=30&log=on&endpoint=https://host&region=name
 //	file:///directory?every=1h&keep=30&log=on

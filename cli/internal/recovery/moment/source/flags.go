@@ -1,6 +1,6 @@
-// Package source has the flags by which the commands that replay name a moment, and opens the
-// sources that reach back to one: a running cluster, the data directory of a stopped node, and the
-// archive of scheduled backups.
+// Package source reads the log that a command replays: from a running cluster, from the data
+// directory of a stopped node, or the archived log beside scheduled backups. It also has the flags
+// that name a source and a moment.
 //
 // Read next: source.go and log.go; nodes.go, stopped.go and archive.go for the three sources; and
 // join.go for a log that reaches up to the present.
