@@ -7,15 +7,15 @@ import (
 )
 
 func TestHintOfAWarningNamesTheMachine(t *testing.T) {
-	for _, c := range []struct{ machine, warning, suffix string }{
-		{"m", "see tidelock timers list", " --on-machine m"},
-		{"m", "see tidelock calls list", " --on-machine m"},
-		{"m", "the schedule ends", ""},
-		{"", "see tidelock timers list", ""},
+	for _, c := range []struct{ machine, warning, want string }{
+		{"m", "see raft-client timers list", "see tidelock timers list --on-machine m"},
+		{"m", "raft-client: see raft-client calls list",
+			"raft-client: see tidelock calls list --on-machine m"},
+		{"m", "the schedule ends", "the schedule ends"},
+		{"", "see raft-client timers list", "see tidelock timers list"},
 	} {
-		got := withMachine(c.warning, connect.Options{OnMachine: c.machine})
-		if want := c.warning + c.suffix; got != want {
-			t.Errorf("got %q, want %q", got, want)
+		if got := withMachine(c.warning, connect.Options{OnMachine: c.machine}); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}
 }

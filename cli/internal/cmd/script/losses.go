@@ -139,11 +139,13 @@ func (c *change) withNotes(a answer) answer {
 	return a
 }
 
-// withMachine adds the machine of o to the command at the end of a warning. The script does not
-// know its machine.
+// withMachine completes the command at the end of a warning. The script does not know its machine,
+// and names the program as clients of 0.9 expect.
 func withMachine(warning string, o connect.Options) string {
-	if reserved.EndsWithCommand(warning) {
-		return warning + connect.MachineSuffix(o)
+	if !reserved.EndsWithCommand(warning) {
+		return warning
 	}
-	return warning
+	const link = "raft-client"
+	at := strings.LastIndex(warning, link)
+	return warning[:at] + "tidelock" + warning[at+len(link):] + connect.MachineSuffix(o)
 }
