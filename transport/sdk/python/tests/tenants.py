@@ -1,7 +1,8 @@
 """What the tests on a cluster of tenants share.
 
-TIDELOCK_URLS are the nodes 1 to 3, and TIDELOCK_CLIENT is raft-client for root. TIDELOCK_ISSUER
-signs the claims that it is sent. Nodes pass on the claim tenant, and the claim org opens a machine.
+TIDELOCK_URLS are the nodes 1 to 3, and TIDELOCK_CLIENT is the command line for root.
+TIDELOCK_ISSUER signs the claims that it is sent. Nodes pass on the claim tenant, and the claim org
+opens a machine.
 """
 
 import json

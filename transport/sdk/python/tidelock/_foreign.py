@@ -9,6 +9,8 @@ import ssl
 import sys
 from typing import Optional, Type
 
+from ._texts import is_reworded_by_codec
+
 
 def is_of_handler(error: BaseException) -> bool:
     """Reports whether a signal handler has raised an error. Its argument is its caller's frame."""
@@ -65,6 +67,6 @@ class Unwrap:
         is_of_codec = isinstance(error, UnicodeError)
         if first is None or first is self._handled or is_of_codec:
             return
-        is_copy = type(first) is kind and "codec failed" in str(error)
+        is_copy = type(first) is kind and is_reworded_by_codec(error)
         if is_copy or kind is KeyError:
             raise first from None

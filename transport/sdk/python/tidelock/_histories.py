@@ -9,10 +9,10 @@ A proxy may drop those headers. The message of a refusal then gives the history,
 """
 
 import collections
-import re
 from typing import Dict, List, NamedTuple, Optional
 
 from ._heads import Response
+from ._texts import history_id_in
 
 
 class History(NamedTuple):
@@ -36,8 +36,8 @@ def history_in(response: Response, refusal: bytes = b"") -> Optional[History]:
     header = response.getheader
     if stated := header("raft-history"):
         return History(stated, header("raft-continues"), header("raft-earlier"))
-    found = re.search(b"the node has history ([0-9a-f]{16})", refusal)
-    return History(found[1].decode()) if found else None
+    found = history_id_in(refusal)
+    return History(found) if found else None
 
 
 def choose(own: History, answers: List[Optional[History]], silent: int) -> History:
