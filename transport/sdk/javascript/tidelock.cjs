@@ -28,9 +28,15 @@ __export(src_exports, {
 });
 module.exports = __toCommonJS(src_exports);
 
+// src/texts.ts
+var historyIdIn = (message) => /the node has history ([0-9a-f]{16})/.exec(message)?.[1];
+var isOfPlainText = (message) => message.includes("wrong version number");
+
 // src/platform.ts
 var host = globalThis;
+var BAD_PROXY = "ERR_PROXY_INVALID_CONFIG";
 var isNode = Boolean(host.process?.versions?.node);
+var isNodeItself = isNode && host.process?.type !== "renderer" && /^(Node\.js|Mozilla)/.test(host.navigator?.userAgent ?? "Node.js");
 var isBrowser = !isNode && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
 var isWindows = () => host.process?.platform === "win32";
 function loadModule(name) {
@@ -58,7 +64,7 @@ var wasIdle = (error) => error?.wasIdle === true;
 function isUnsent(error) {
   const cause = error?.cause;
   const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
-  const isConnecting = isUnreached(error) || cause?.syscall === "getaddrinfo";
+  const isConnecting = isUnreached(error) || cause?.syscall === "getaddrinfo" || cause?.code === "ERR_PROXY_TUNNEL";
   return isConnecting || codes.test(String(cause?.code));
 }
 function sleep(seconds, signals) {
@@ -85,15 +91,46 @@ function onAbort(signal, listener) {
   all.add(listener);
   return () => all.delete(listener);
 }
-function isOfOtherAuthority(cause) {
-  const codes = /^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED_CERT|^CERT_SIGNATURE_FAILURE$/;
-  return codes.test(String(cause?.code));
+function remedyFor(cause) {
+  const code = String(cause?.code);
+  if (/^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED_CERT|^CERT_SIGNATURE_FAILURE$/.test(code)) {
+    return "; set NODE_EXTRA_CA_CERTS to the node's CA certificate, ca.pem";
+  }
+  const isWanted = code === "ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED";
+  return isWanted ? "; give the client an option fetch that presents a certificate" : "";
 }
-function isHandshakeFault(error) {
+function isSetupFault(error) {
   const fault = error?.cause ?? error;
   const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
-  const isPlain2 = fault?.code === "EPROTO" && /wrong version number/.test(String(fault.message));
-  return isPlain2 || codes.test(String(fault?.code));
+  const isPlain = fault?.code === "EPROTO" && isOfPlainText(String(fault.message));
+  return isPlain || fault?.code === BAD_PROXY || codes.test(String(fault?.code));
+}
+
+// src/proxy.ts
+var http;
+function globalEnvOf(module2) {
+  http ?? (http = process.getBuiltinModule?.("node:http"));
+  return module2.globalAgent?.options?.proxyEnv ?? http?.globalAgent?.options?.proxyEnv;
+}
+function proxyEnvFor(protocol, globalEnv) {
+  const isOfFetch = /^24\.[0-4]\./.test(process.versions.node) && process.env.NODE_USE_ENV_PROXY;
+  const env = globalEnv ?? (isOfFetch || isEnabled() ? process.env : {});
+  const ofTls = protocol === "https:" ? ["https_proxy", "HTTPS_PROXY"] : [];
+  const name = [...ofTls, "http_proxy", "HTTP_PROXY"].find((each) => env[each]);
+  const url = name && env[name];
+  if (!url)
+    return void 0;
+  if (isOfFetch || !/^https?:\/\//.test(url)) {
+    const message = `node:http of Node ${process.versions.node} cannot use the proxy in ${name}; give the client the option { fetch }`;
+    throw Object.assign(new Error(message), { code: BAD_PROXY });
+  }
+  return { http_proxy: url, https_proxy: url, no_proxy: env.no_proxy || env.NO_PROXY };
+}
+function isEnabled() {
+  const { env, execArgv } = process;
+  const flag = `${env.NODE_OPTIONS} ${execArgv}`.match(/--(no-)?use-env-proxy/g)?.pop();
+  const isSet = flag ? flag === "--use-env-proxy" : env.NODE_USE_ENV_PROXY === "1";
+  return isSet && process.allowedNodeEnvironmentFlags.has("--use-env-proxy");
 }
 
 // src/node-http.ts
@@ -103,49 +140,32 @@ var WATCH_SECONDS = 1;
 var MAX_IDLE_SOCKETS = 64;
 var MAX_TARGETS = 1024;
 var HEADERS = { "Content-Type": "text/plain;charset=UTF-8", "User-Agent": "tidelock" };
-var host2 = globalThis;
-var FIRST_DISPATCHER = Symbol.for("undici.globalDispatcher.1");
-var SECOND_DISPATCHER = Symbol.for("undici.globalDispatcher.2");
-var checked = {};
-function isFetchOfNode() {
-  const { fetch: fetch2, [FIRST_DISPATCHER]: first, [SECOND_DISPATCHER]: second } = host2;
-  if (fetch2 !== checked.fetch || first !== checked.first || second !== checked.second) {
-    const isWrapper = second !== void 0 && first?.constructor.name === "Dispatcher1Wrapper";
-    const arePlain = isPlain(second) && (isWrapper || isPlain(first));
-    const isOfNode = /internal\/deps\/undici|lazyUndici\(\)/.test(String(fetch2)) && arePlain;
-    checked = { fetch: fetch2, first, second, isOfNode };
-  }
-  return checked.isOfNode === true;
-}
-function isPlain(dispatcher) {
-  if (!dispatcher)
-    return true;
-  const field = (name) => {
-    const key = Object.getOwnPropertySymbols(dispatcher).find((s) => s.description === name);
-    return key && Reflect.get(dispatcher, key);
-  };
-  const options = field("options");
-  const factory = field("factory");
-  const hasOwnFactory = factory !== void 0 && !factory.name.startsWith("defaultFactory");
-  const isIntercepted = Reflect.get(dispatcher, "dispatch") !== Object.getPrototypeOf(dispatcher)?.dispatch;
-  const isChanged = Boolean(options?.connect) || hasOwnFactory || isIntercepted;
-  return dispatcher.constructor.name === "Agent" && !isChanged;
-}
 var Pool = class {
-  constructor(module2) {
+  constructor(module2, protocol, globalEnv = globalEnvOf(module2)) {
     this.module = module2;
+    this.protocol = protocol;
+    this.globalEnv = globalEnv;
     this.ofAddresses = /* @__PURE__ */ new WeakMap();
     this.lastUsed = 0;
     this.lastAwake = moment();
-    const timeout = 1e3 * IDLE_SECONDS;
-    const probes = { keepAlive: true, keepAliveMsecs: 1e3 * SAFE_IDLE_SECONDS };
-    this.agent = new module2.Agent({ ...probes, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
+    this.agent = new module2.Agent({
+      keepAlive: true,
+      keepAliveMsecs: 1e3 * SAFE_IDLE_SECONDS,
+      maxFreeSockets: MAX_IDLE_SOCKETS,
+      timeout: 1e3 * IDLE_SECONDS,
+      // closes only idle sockets
+      proxyEnv: proxyEnvFor(protocol, globalEnv)
+    });
+  }
+  /** An agent keeps its proxy, so it serves only until the program sets another. */
+  get isCurrent() {
+    return this.globalEnv === globalEnvOf(this.module);
   }
   /** An agent keeps connections by name, so each address needs its own. */
   at(address) {
     if (!address)
       return this;
-    const pool = this.ofAddresses.get(address) ?? new Pool(this.module);
+    const pool = this.ofAddresses.get(address) ?? new Pool(this.module, this.protocol);
     this.ofAddresses.set(address, pool);
     return pool;
   }
@@ -189,10 +209,10 @@ var pools = /* @__PURE__ */ new Map();
 var targets = /* @__PURE__ */ new Map();
 function poolOf(protocol) {
   const known = pools.get(protocol);
-  if (known)
+  if (known instanceof Promise || known?.isCurrent)
     return known;
   const keep = (module3) => {
-    const pool = new Pool(module3);
+    const pool = new Pool(module3, protocol);
     pools.set(protocol, pool);
     return pool;
   };
@@ -293,415 +313,6 @@ function unconnected() {
 }
 var aborted = () => new Error("the request has timed out, or was cancelled");
 
-// src/histories.ts
-var POLL_SECONDS = 1;
-var MINORITY_SECONDS = 0.25;
-var NO_HISTORY = { id: "0".repeat(16) };
-function historyIn(refusal) {
-  const id = /the node has history ([0-9a-f]{16})/.exec(refusal)?.[1];
-  return id ? { id } : void 0;
-}
-var Choice = class {
-  /** all returns no nodes if requests go by fetch: a proxy may allow a page no such header. */
-  constructor(all, closed) {
-    this.all = all;
-    this.closed = closed;
-  }
-  /** The number of nodes beside any one. */
-  get others() {
-    return this.all().length - 1;
-  }
-  /** Returns the history that a request to a node names, unless the node is the only one. */
-  wantedAt(node) {
-    return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : void 0;
-  }
-  /** Takes the history of the only node, whose name may get further addresses. */
-  learnFrom(node) {
-    if (this.wantedAt(node) === void 0)
-      this.own = node.history ?? this.own;
-  }
-  /** Reports whether a node that has just answered would refuse the client's requests. */
-  isStranger(node) {
-    if (!this.own || !node.history || this.wantedAt(node) === void 0)
-      return false;
-    return node.history.id !== this.own.id;
-  }
-  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
-  async accepts(node, signal) {
-    const stated = node.history;
-    if (!stated)
-      return false;
-    const isOwn = () => this.own?.id === stated.id;
-    if (isOwn() || signal.aborted || this.closed.aborted)
-      return isOwn();
-    const poll = this.poll ?? (this.poll = this.askAll(node).then((votes) => {
-      this.poll = void 0;
-      if (!this.closed.aborted)
-        this.conclude(votes);
-    }));
-    await new Promise((resolve) => {
-      const stop = onAbort(signal, resolve);
-      void poll.then(stop).then(resolve);
-    });
-    return isOwn() && !signal.aborted;
-  }
-  askAll(first) {
-    const votes = /* @__PURE__ */ new Map([[first, first.history]]);
-    const [asked, done, limit] = [/* @__PURE__ */ new Set([first]), /* @__PURE__ */ new Set([first]), new AbortController()];
-    return new Promise((resolve) => {
-      const end = () => {
-        clearTimeout(timer);
-        clearTimeout(early);
-        stop();
-        limit.abort();
-        resolve(votes);
-      };
-      const [timer, stop] = [setTimeout(end, 1e3 * POLL_SECONDS), onAbort(this.closed, end)];
-      let isLate = false;
-      const early = setTimeout(() => {
-        isLate = true;
-        step();
-      }, 1e3 * MINORITY_SECONDS);
-      const ask2 = async (node) => {
-        asked.add(node);
-        const own = new AbortController();
-        onAbort(limit.signal, () => own.abort());
-        const problem = await node.probe(own.signal, { history: NO_HISTORY.id });
-        if (limit.signal.aborted)
-          return;
-        if (problem.outcome === "declined" || problem.status === 421)
-          votes.set(node, node.history);
-        done.add(node);
-        step();
-      };
-      const step = () => {
-        const all = this.all();
-        const given = all.map((node) => votes.get(node));
-        const isEnough = isLate && isSettled(this.own ?? NO_HISTORY, given);
-        if (isEnough || all.every((node) => done.has(node)))
-          end();
-        else
-          for (const node of all)
-            if (!asked.has(node))
-              void ask2(node);
-      };
-      step();
-    });
-  }
-  conclude(votes) {
-    const own = this.own ?? NO_HISTORY;
-    const heard = this.all().filter((node) => votes.has(node));
-    const silent = this.all().filter((node) => !votes.has(node));
-    const mayBeOwn = silent.filter((node) => (node.history ?? own).id === own.id);
-    this.own = choose(own, heard.map((node) => votes.get(node)), mayBeOwn.length);
-    if (this.own.id !== own.id)
-      for (const node of silent)
-        node.history ?? (node.history = NO_HISTORY);
-    for (const node of heard)
-      node.isDown = this.isStranger(node);
-  }
-};
-var descends = ({ after, earlier }, id) => Boolean(id) && (after === id || earlier === id);
-var replaces = (history, other) => descends(history, other.id) || descends(history, other.after);
-var isKnown = (vote) => vote !== void 0 && vote.id !== NO_HISTORY.id;
-var count = (votes, { id }) => votes.filter((vote) => vote?.id === id).length;
-function choose(own, votes, silent) {
-  const withAncestors = [own, ...votes].filter((vote) => vote?.after);
-  const stated = votes.filter(isKnown).map((h) => withAncestors.find((w) => w?.id === h.id) ?? h);
-  const trusted = [own, ...stated.filter((history) => count(votes, history) > 1)];
-  const known = stated.filter(({ id }) => !trusted.some((each) => descends(each, id)));
-  const related = known.filter((history) => history.id === own.id || replaces(history, own));
-  const ranked = related.length > 0 ? related : known;
-  const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
-  if (!best)
-    return own;
-  const [most, untold] = [count(votes, best), votes.filter((vote) => !vote).length];
-  if (ranked.some((other) => other.id !== best.id && count(votes, other) === most))
-    return own;
-  const hasAncestor = stated.some(({ id }) => descends(best, id));
-  if (own.id === NO_HISTORY.id)
-    return hasAncestor || most >= untold ? best : own;
-  return related.length > 0 || most > untold + silent ? best : own;
-}
-function isSettled(own, votes) {
-  const candidates = own.id === NO_HISTORY.id ? votes.filter(isKnown) : [own];
-  return candidates.some((history) => 2 * count(votes, history) > votes.length);
-}
-
-// src/machines.ts
-var DEFAULT = "default";
-var MAX_MACHINES = 4096;
-var lastStamp = 0;
-var stamp = () => ++lastStamp;
-var Machine = class {
-  /** path follows /v1. The client's own machine is the one that the client was made for. */
-  constructor(name, path, isOwn) {
-    this.name = name;
-    this.path = path;
-    this.isOwn = isOwn;
-    /** The highest log index of a result in the present history. */
-    this.index = 0;
-    /** Indexes and sessions from before this stamp may be those of a replaced machine. */
-    this.forgottenAt = 0;
-    /** The number of nodes that its stale and bounded reads have left; see Nodes.ofLocalReads. */
-    this.skips = 0;
-    this.learnedAt = 0;
-    this.forgottenIndex = 0;
-    let hash = 2166136261;
-    for (let i = 0; i < name.length; i++)
-      hash = Math.imul(hash ^ name.charCodeAt(i), 16777619);
-    this.place = (hash ^ hash >>> 15) >>> 0;
-  }
-  /** Returns the history of the machine that a response states. */
-  historyIn({ headers }) {
-    const history = headers.get("Raft-Machine-History") ?? (this.name === DEFAULT ? headers.get("Raft-History") : void 0);
-    return history && history !== NO_HISTORY.id ? history : void 0;
-  }
-  /** Returns the history from which a caller's index most likely comes. */
-  historyOf(index) {
-    const isForgotten = index > this.index && index <= this.forgottenIndex;
-    return isForgotten && this.former || this.history;
-  }
-  /** Records the history and the index of an answer, unless the answer is out of date. */
-  note({ sent, history, mayLag }, index = 0) {
-    if (history && history !== this.history) {
-      if (sent < this.learnedAt || mayLag && history === this.former)
-        return;
-      if (this.history)
-        this.forget();
-      else if (sent < this.forgottenAt)
-        return;
-      [this.former, this.history, this.learnedAt] = [this.history, history, stamp()];
-    }
-    const isOfNewHistory = history !== void 0 && this.learnedAt > this.forgottenAt;
-    if (sent > this.forgottenAt || isOfNewHistory)
-      this.index = Math.max(this.index, index);
-  }
-  /** Forgets the machine if a request, with the stamp sent, has not found it. */
-  noteError(sent, { error, status }) {
-    if (error === "no_machine" && status === 404 && sent > this.learnedAt)
-      this.forget();
-  }
-  forget() {
-    this.forgottenIndex = this.index || this.forgottenIndex;
-    [this.index, this.forgottenAt] = [0, stamp()];
-  }
-};
-var Machines = class {
-  constructor(name, path) {
-    /** The one that was used last is the last. */
-    this.recent = /* @__PURE__ */ new Map();
-    this.own = new Machine(name ?? DEFAULT, path, true);
-  }
-  /** Returns the machine of a name, or throws a TypeError. */
-  get(name) {
-    if (checkedMachine(name) === this.own.name)
-      return this.own;
-    const machine = this.recent.get(name) ?? new Machine(name, name === DEFAULT ? "" : `/machines/${name}`, false);
-    this.recent.delete(name);
-    this.recent.set(name, machine);
-    trim(this.recent, MAX_MACHINES);
-    return machine;
-  }
-};
-function checkedMachine(name) {
-  if (typeof name === "string" && /^[a-z][a-z0-9_-]{0,62}$/.test(name))
-    return name;
-  const got = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : typeof name;
-  throw new TypeError(`the name of a machine must have 1 to 63 lower-case letters, digits, - or _, and begin with a letter, got ${got}`);
-}
-function trim(all, most) {
-  if (all.size <= most)
-    return;
-  for (const oldest of all.keys()) {
-    all.delete(oldest);
-    if (all.size <= most)
-      return;
-  }
-}
-
-// src/hosts.ts
-var MAX_ADDRESSES = 64;
-var MAX_HOSTS = 1024;
-var FRESH_SECONDS = 10;
-var MIN_FRESH_SECONDS = 1;
-var Address = class {
-  /** found is undefined until the first lookup of the name has succeeded. */
-  constructor(host3, found) {
-    this.host = host3;
-    this.found = found;
-    /**
-     * Is the option lookup of a socket. So a request keeps its name for TLS, for the header Host, and
-     * for a program that has given node:http a proxy, which may ask for another name or for none.
-     */
-    this.lookup = (name, options, callback) => {
-      if (name !== this.host.name)
-        return void dns().then((d) => d.lookup(name, options, callback));
-      const answer2 = (error) => afterCallbacks(() => {
-        const { found } = this;
-        if (!found)
-          callback(error);
-        else if (options.all)
-          callback(null, [found]);
-        else
-          callback(null, found.address, found.family);
-      });
-      if (this.found)
-        answer2();
-      else
-        this.host.resolve().then(answer2, answer2);
-    };
-  }
-  /** Returns a lookup that fails unless a condition holds at its end. */
-  lookupIf(holds) {
-    if (!holds)
-      return this.lookup;
-    return (name, options, callback) => this.lookup(name, options, (error, found, family) => {
-      if (error || holds())
-        return callback(error, found, family);
-      const syscall = "getaddrinfo";
-      callback(Object.assign(new Error(`${name} has several addresses`), { syscall }));
-    });
-  }
-};
-var Host = class {
-  constructor(name) {
-    this.name = name;
-    /** In the order in which they have appeared. The array is replaced, never changed. */
-    this.addresses = [new Address(this, void 0)];
-    // Both are infinite until the name has addresses.
-    this.endedAt = Infinity;
-    this.refreshAt = Infinity;
-  }
-  /** Whether a lookup runs, or the first one is yet to come. */
-  get mayChange() {
-    return this.lookup !== void 0 || this.endedAt === Infinity;
-  }
-  /** Brings the next lookup forward, as the name may have moved. */
-  doubt() {
-    this.refreshAt = this.endedAt + MIN_FRESH_SECONDS;
-  }
-  /** Begins a lookup in the background, if one is due. */
-  refresh() {
-    if (!this.lookup && now() >= this.refreshAt)
-      this.resolve().catch(() => void 0);
-  }
-  /** Is doubt and refresh for a name that fetch resolves: no request waits for its first lookup. */
-  recheck() {
-    this.doubt();
-    if (this.endedAt === Infinity)
-      this.resolve().catch(() => void 0);
-    else
-      this.refresh();
-  }
-  /** Returns the lookup that runs, or begins one. */
-  resolve() {
-    return this.lookup ?? (this.lookup = this.run());
-  }
-  async run() {
-    try {
-      this.keep(await addressesOf(this.name));
-    } finally {
-      this.lookup = void 0;
-      if (this.addresses[0]?.found) {
-        this.endedAt = now();
-        this.refreshAt = this.endedAt + FRESH_SECONDS;
-      }
-    }
-  }
-  /** Name servers rotate their answers, which must not move a client. */
-  keep(answer2) {
-    const [first] = this.addresses;
-    if (first)
-      first.found ?? (first.found = answer2[0]);
-    const added = new Map(answer2.map((found) => [found.address, found]));
-    const kept = this.addresses.filter(({ found }) => found && added.delete(found.address));
-    if (added.size === 0 && kept.length === this.addresses.length)
-      return;
-    const others = [...added.values()].map((found) => new Address(this, found));
-    this.addresses = [...kept, ...others].slice(0, MAX_ADDRESSES);
-  }
-};
-var hosts = /* @__PURE__ */ new Map();
-function hostOf(url) {
-  const { hostname } = new URL(url);
-  if (/^\[|^[\d.]+$/.test(hostname))
-    return void 0;
-  const host3 = hosts.get(hostname) ?? new Host(hostname);
-  hosts.set(hostname, host3);
-  trim(hosts, MAX_HOSTS);
-  return host3;
-}
-var dns = async () => loadModule("node:dns");
-async function addressesOf(name) {
-  const module2 = await dns();
-  const options = { all: true, hints: isWindows() ? 0 : module2.ADDRCONFIG };
-  return new Promise((resolve, reject) => {
-    module2.lookup(name, options, (error, found, family = 4) => {
-      const all = typeof found === "string" ? [{ address: found, family }] : found ?? [];
-      if (!error && all.length > 0)
-        return resolve(all);
-      const syscall = "getaddrinfo";
-      reject(error ?? Object.assign(new Error(`${name} has no address`), { syscall }));
-    });
-  });
-}
-
-// src/steering.ts
-var MAX_URLS = 1024;
-var NAME_HEADER = "Tidelock-Name";
-var fetched = /* @__PURE__ */ new Map();
-var origins = /* @__PURE__ */ new Map();
-var channel;
-var subscribing;
-var secret = "";
-function watch(url) {
-  if (!isNode || origins.has(url) || !/^https?:/i.test(url))
-    return subscribing;
-  const { origin } = new URL(url);
-  origins.set(url, origin);
-  if (!fetched.has(origin))
-    fetched.set(origin, false);
-  trim(origins, MAX_URLS);
-  trim(fetched, MAX_URLS);
-  if (secret)
-    return subscribing;
-  secret = randomId();
-  const module2 = loadModule("node:diagnostics_channel");
-  if (!(module2 instanceof Promise))
-    return void subscribe(module2);
-  const end = () => subscribing = void 0;
-  return subscribing = module2.then(subscribe).then(end, end);
-}
-var isFetched = (url) => fetched.get(origins.get(url) ?? "") === true;
-function steer(url, { found }) {
-  if (!found)
-    return [url, {}];
-  const to = new URL(url);
-  const headers = { [NAME_HEADER]: `${secret}/${to.host}` };
-  to.hostname = found.family === 6 ? `[${found.address}]` : found.address;
-  return [to.href, headers];
-}
-function subscribe(module2) {
-  channel = module2.channel("undici:request:create");
-  channel.subscribe(({ request }) => {
-    noteOrigin(String(request.origin));
-    restoreName(request);
-  });
-}
-function noteOrigin(origin) {
-  if (fetched.get(origin) !== false)
-    return;
-  fetched.set(origin, true);
-  hostOf(origin)?.recheck();
-}
-function restoreName(request) {
-  const [, marked] = String(request.headers).split(`${secret}/`);
-  const [host3, name] = /^([^\s,:]+)(?::\d+)?/.exec(marked ?? "") ?? [];
-  if (host3 && name)
-    [request.host, request.servername] = [host3, name];
-}
-
 // src/http.ts
 var RedirectError = class extends Error {
 };
@@ -709,7 +320,7 @@ function start(url, request, fetcher) {
   const byFetch = () => startByFetch(url, request, fetcher);
   return isOnNode(fetcher) ? startOnNode(url, request, byFetch) : byFetch();
 }
-var isOnNode = (fetcher) => !fetcher && isFetchOfNode();
+var isOnNode = (fetcher) => !fetcher && isNodeItself;
 function replyOf(url, { status, headers, read }, hear) {
   if (status === 0 || status >= 300 && status < 400) {
     throw new RedirectError("the answer is a redirect, which the client does not follow");
@@ -735,20 +346,16 @@ function replyOf(url, { status, headers, read }, hear) {
   return { url, status, headers, lines, text };
 }
 function startByFetch(url, request, fetcher) {
-  const { method, path, body, address } = request;
+  const { method, path, body } = request;
   const limit = new AbortController();
   let reader;
   let isRead = false;
   const send2 = async () => {
-    const watching = watch(url);
-    if (watching)
-      await watching;
-    const [to, further] = address ? steer(url, address) : [url, {}];
-    const headers = { ...request.headers, ...further };
-    if (request.wantsNewConnection && isFetched(url))
+    const headers = { ...request.headers };
+    if (request.wantsNewConnection && isNodeItself)
       headers.Connection = "close";
     const init = { method, body, headers, redirect: "manual", signal: limit.signal };
-    const response = await (fetcher ?? fetch)(to + path, init);
+    const response = await (fetcher ?? fetch)(url + path, init);
     const read = async (take) => {
       reader = response.body?.getReader();
       for (const decoder = new TextDecoder(); !isRead; ) {
@@ -975,6 +582,233 @@ for (const [name, type] of Object.entries({ TidelockError, Refused, Unknown })) 
   });
 }
 
+// src/histories.ts
+var POLL_SECONDS = 1;
+var MINORITY_SECONDS = 0.25;
+var NO_HISTORY = { id: "0".repeat(16) };
+function historyIn(refusal) {
+  const id = historyIdIn(refusal);
+  return id ? { id } : void 0;
+}
+var Choice = class {
+  /** all returns no nodes if requests go by fetch: a proxy may allow a page no such header. */
+  constructor(all, closed) {
+    this.all = all;
+    this.closed = closed;
+  }
+  /** The number of nodes beside any one. */
+  get others() {
+    return this.all().length - 1;
+  }
+  /** Returns the history that a request to a node names, unless the node is the only one. */
+  wantedAt(node) {
+    return this.all().some((other) => other !== node) ? (this.own ?? NO_HISTORY).id : void 0;
+  }
+  /** Takes the history of the only node, whose name may get further addresses. */
+  learnFrom(node) {
+    if (this.wantedAt(node) === void 0)
+      this.own = node.history ?? this.own;
+  }
+  /** Reports whether a node that has just answered would refuse the client's requests. */
+  isStranger(node) {
+    if (!this.own || !node.history || this.wantedAt(node) === void 0)
+      return false;
+    return node.history.id !== this.own.id;
+  }
+  /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
+  async accepts(node, signal) {
+    const stated = node.history;
+    if (!stated)
+      return false;
+    const isOwn = () => this.own?.id === stated.id;
+    if (isOwn() || signal.aborted || this.closed.aborted)
+      return isOwn();
+    const poll = this.poll ?? (this.poll = this.askAll(node).then((votes) => {
+      this.poll = void 0;
+      if (!this.closed.aborted)
+        this.conclude(votes);
+    }));
+    await new Promise((resolve) => {
+      const stop = onAbort(signal, resolve);
+      void poll.then(stop).then(resolve);
+    });
+    return isOwn() && !signal.aborted;
+  }
+  askAll(first) {
+    const votes = /* @__PURE__ */ new Map([[first, first.history]]);
+    const [asked, done, limit] = [/* @__PURE__ */ new Set([first]), /* @__PURE__ */ new Set([first]), new AbortController()];
+    return new Promise((resolve) => {
+      const end = () => {
+        clearTimeout(timer);
+        clearTimeout(early);
+        stop();
+        limit.abort();
+        resolve(votes);
+      };
+      const [timer, stop] = [setTimeout(end, 1e3 * POLL_SECONDS), onAbort(this.closed, end)];
+      let isLate = false;
+      const early = setTimeout(() => {
+        isLate = true;
+        step();
+      }, 1e3 * MINORITY_SECONDS);
+      const ask2 = async (node) => {
+        asked.add(node);
+        const own = new AbortController();
+        onAbort(limit.signal, () => own.abort());
+        const problem = await node.probe(own.signal, { history: NO_HISTORY.id });
+        if (limit.signal.aborted)
+          return;
+        if (problem.outcome === "declined" || problem.status === 421)
+          votes.set(node, node.history);
+        done.add(node);
+        step();
+      };
+      const step = () => {
+        const all = this.all();
+        const given = all.map((node) => votes.get(node));
+        const isEnough = isLate && isSettled(this.own ?? NO_HISTORY, given);
+        if (isEnough || all.every((node) => done.has(node)))
+          end();
+        else
+          for (const node of all)
+            if (!asked.has(node))
+              void ask2(node);
+      };
+      step();
+    });
+  }
+  conclude(votes) {
+    const own = this.own ?? NO_HISTORY;
+    const heard = this.all().filter((node) => votes.has(node));
+    const silent = this.all().filter((node) => !votes.has(node));
+    const mayBeOwn = silent.filter((node) => (node.history ?? own).id === own.id);
+    this.own = choose(own, heard.map((node) => votes.get(node)), mayBeOwn.length);
+    if (this.own.id !== own.id)
+      for (const node of silent)
+        node.history ?? (node.history = NO_HISTORY);
+    for (const node of heard)
+      node.isDown = this.isStranger(node);
+  }
+};
+var descends = ({ after, earlier }, id) => Boolean(id) && (after === id || earlier === id);
+var replaces = (history, other) => descends(history, other.id) || descends(history, other.after);
+var isKnown = (vote) => vote !== void 0 && vote.id !== NO_HISTORY.id;
+var count = (votes, { id }) => votes.filter((vote) => vote?.id === id).length;
+function choose(own, votes, silent) {
+  const withAncestors = [own, ...votes].filter((vote) => vote?.after);
+  const stated = votes.filter(isKnown).map((h) => withAncestors.find((w) => w?.id === h.id) ?? h);
+  const trusted = [own, ...stated.filter((history) => count(votes, history) > 1)];
+  const known = stated.filter(({ id }) => !trusted.some((each) => descends(each, id)));
+  const related = known.filter((history) => history.id === own.id || replaces(history, own));
+  const ranked = related.length > 0 ? related : known;
+  const [best] = ranked.sort((a, b) => count(votes, b) - count(votes, a));
+  if (!best)
+    return own;
+  const [most, untold] = [count(votes, best), votes.filter((vote) => !vote).length];
+  if (ranked.some((other) => other.id !== best.id && count(votes, other) === most))
+    return own;
+  const hasAncestor = stated.some(({ id }) => descends(best, id));
+  if (own.id === NO_HISTORY.id)
+    return hasAncestor || most >= untold ? best : own;
+  return related.length > 0 || most > untold + silent ? best : own;
+}
+function isSettled(own, votes) {
+  const candidates = own.id === NO_HISTORY.id ? votes.filter(isKnown) : [own];
+  return candidates.some((history) => 2 * count(votes, history) > votes.length);
+}
+
+// src/machines.ts
+var DEFAULT = "default";
+var MAX_MACHINES = 4096;
+var lastStamp = 0;
+var stamp = () => ++lastStamp;
+var Machine = class {
+  /** path follows /v1. The client's own machine is the one that the client was made for. */
+  constructor(name, path, isOwn) {
+    this.name = name;
+    this.path = path;
+    this.isOwn = isOwn;
+    /** The highest log index of a result in the present history. */
+    this.index = 0;
+    /** Indexes and sessions from before this stamp may be those of a replaced machine. */
+    this.forgottenAt = 0;
+    /** The number of nodes that its stale and bounded reads have left; see Nodes.ofLocalReads. */
+    this.skips = 0;
+    this.learnedAt = 0;
+    this.forgottenIndex = 0;
+    let hash = 2166136261;
+    for (let i = 0; i < name.length; i++)
+      hash = Math.imul(hash ^ name.charCodeAt(i), 16777619);
+    this.place = (hash ^ hash >>> 15) >>> 0;
+  }
+  /** Returns the history of the machine that a response states. */
+  historyIn({ headers }) {
+    const history = headers.get("Raft-Machine-History") ?? (this.name === DEFAULT ? headers.get("Raft-History") : void 0);
+    return history && history !== NO_HISTORY.id ? history : void 0;
+  }
+  /** Returns the history from which a caller's index most likely comes. */
+  historyOf(index) {
+    const isForgotten = index > this.index && index <= this.forgottenIndex;
+    return isForgotten && this.former || this.history;
+  }
+  /** Records the history and the index of an answer, unless the answer is out of date. */
+  note({ sent, history, mayLag }, index = 0) {
+    if (history && history !== this.history) {
+      if (sent < this.learnedAt || mayLag && history === this.former)
+        return;
+      if (this.history)
+        this.forget();
+      else if (sent < this.forgottenAt)
+        return;
+      [this.former, this.history, this.learnedAt] = [this.history, history, stamp()];
+    }
+    const isOfNewHistory = history !== void 0 && this.learnedAt > this.forgottenAt;
+    if (sent > this.forgottenAt || isOfNewHistory)
+      this.index = Math.max(this.index, index);
+  }
+  /** Forgets the machine if a request, with the stamp sent, has not found it. */
+  noteError(sent, { error, status }) {
+    if (error === "no_machine" && status === 404 && sent > this.learnedAt)
+      this.forget();
+  }
+  forget() {
+    this.forgottenIndex = this.index || this.forgottenIndex;
+    [this.index, this.forgottenAt] = [0, stamp()];
+  }
+};
+var Machines = class {
+  constructor(name, path) {
+    /** The one that was used last is the last. */
+    this.recent = /* @__PURE__ */ new Map();
+    this.own = new Machine(name ?? DEFAULT, path, true);
+  }
+  /** Returns the machine of a name, or throws a TypeError. */
+  get(name) {
+    if (checkedMachine(name) === this.own.name)
+      return this.own;
+    const machine = this.recent.get(name) ?? new Machine(name, name === DEFAULT ? "" : `/machines/${name}`, false);
+    this.recent.delete(name);
+    this.recent.set(name, machine);
+    trim(this.recent, MAX_MACHINES);
+    return machine;
+  }
+};
+function checkedMachine(name) {
+  if (typeof name === "string" && /^[a-z][a-z0-9_-]{0,62}$/.test(name))
+    return name;
+  const got = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : typeof name;
+  throw new TypeError(`the name of a machine must have 1 to 63 lower-case letters, digits, - or _, and begin with a letter, got ${got}`);
+}
+function trim(all, most) {
+  if (all.size <= most)
+    return;
+  for (const oldest of all.keys()) {
+    all.delete(oldest);
+    if (all.size <= most)
+      return;
+  }
+}
+
 // src/sessions.ts
 var OWN_KEY = "tidelock:";
 var SESSION_KEY = `${OWN_KEY}session:`;
@@ -1113,7 +947,7 @@ var OF_BATCHES = [
   "404 no_route"
 ];
 var CANCELLED = -1;
-var outcomeOfLoss = (error) => isUnsent(error) || isHandshakeFault(error) ? "unsent" : "unknown";
+var outcomeOfLoss = (error) => isUnsent(error) || isSetupFault(error) ? "unsent" : "unknown";
 var ofOwnFetch = (problem) => problem.with({ outcome: "unknown" });
 var outcomeOfLeaving = (isSent) => isSent ? "unknown" : "unsent";
 var outcomeOfLine = (line) => ["refused", "declined", "applied"].find((o) => o === line.outcome) ?? "unknown";
@@ -1308,12 +1142,11 @@ var Problem = class {
 var isProgress = (answer2) => !(answer2 instanceof Problem && (answer2.isTransient || answer2.isEarly || answer2.rejectsToken));
 function lost(url, error) {
   const cause = error?.cause ?? error;
-  const remedy = isOfOtherAuthority(cause) ? "; set NODE_EXTRA_CA_CERTS to the node's CA certificate, ca.pem" : "";
-  const message = `${url}: ${String(cause)}${remedy}`;
+  const message = `${url}: ${String(cause)}${remedyFor(cause)}`;
   const problem = new Problem("no_answer", message, outcomeOfLoss(error));
   problem.wasIdle = wasIdle(error);
   problem.isRedirect = error instanceof RedirectError;
-  if (isHandshakeFault(error))
+  if (isSetupFault(error))
     problem.wrongUrl = url;
   return problem;
 }
@@ -2048,8 +1881,8 @@ var Board = class {
       this.tell(claim);
     this.reconsider();
   }
-  tell({ id, host: host3 }) {
-    const notice = { id, host: this.isAsleep ? "" : host3, rank: this.rank };
+  tell({ id, host: host2 }) {
+    const notice = { id, host: this.isAsleep ? "" : host2, rank: this.rank };
     if (this.channel)
       this.channel.postMessage(notice);
   }
@@ -2079,11 +1912,11 @@ var Board = class {
   get rank() {
     return this.usedAt + (typeof document !== "undefined" && document.hidden ? 0 : VISIBLE);
   }
-  hear({ id, host: host3, rank }) {
+  hear({ id, host: host2, rank }) {
     const isNew = !this.others.delete(id);
-    if (!host3 || this.others.size >= MAX_CLAIMS)
+    if (!host2 || this.others.size >= MAX_CLAIMS)
       return;
-    this.others.set(id, { id, host: host3, rank, heard: now() });
+    this.others.set(id, { id, host: host2, rank, heard: now() });
     if (isNew)
       for (const claim of this.own.keys())
         this.tell(claim);
@@ -2094,10 +1927,10 @@ var board;
 var multiplexed = /* @__PURE__ */ new Map();
 function learnProtocols(entries) {
   for (const { name, nextHopProtocol } of entries) {
-    const host3 = name.split("/", 3).join("/");
-    if (!nextHopProtocol || !multiplexed.has(host3))
+    const host2 = name.split("/", 3).join("/");
+    if (!nextHopProtocol || !multiplexed.has(host2))
       continue;
-    multiplexed.set(host3, /^h[23]/.test(nextHopProtocol));
+    multiplexed.set(host2, /^h[23]/.test(nextHopProtocol));
   }
 }
 var Claim = class {
@@ -2163,6 +1996,125 @@ var WaitClaim = class {
     return this.claim.mayStay ? TURN_SECONDS : 0;
   }
 };
+
+// src/hosts.ts
+var MAX_ADDRESSES = 64;
+var MAX_HOSTS = 1024;
+var FRESH_SECONDS = 10;
+var MIN_FRESH_SECONDS = 1;
+var Address = class {
+  /** found is undefined until the first lookup of the name has succeeded. */
+  constructor(host2, found) {
+    this.host = host2;
+    this.found = found;
+    /**
+     * Is the option lookup of a socket. So a request keeps its name for TLS, for the header Host, and
+     * for a program that has given node:http a proxy, which may ask for another name or for none.
+     */
+    this.lookup = (name, options, callback) => {
+      if (name !== this.host.name)
+        return void dns().then((d) => d.lookup(name, options, callback));
+      const answer2 = (error) => afterCallbacks(() => {
+        const { found } = this;
+        if (!found)
+          callback(error);
+        else if (options.all)
+          callback(null, [found]);
+        else
+          callback(null, found.address, found.family);
+      });
+      if (this.found)
+        answer2();
+      else
+        this.host.resolve().then(answer2, answer2);
+    };
+  }
+  /** Returns a lookup that fails unless a condition holds at its end. */
+  lookupIf(holds) {
+    if (!holds)
+      return this.lookup;
+    return (name, options, callback) => this.lookup(name, options, (error, found, family) => {
+      if (error || holds())
+        return callback(error, found, family);
+      const syscall = "getaddrinfo";
+      callback(Object.assign(new Error(`${name} has several addresses`), { syscall }));
+    });
+  }
+};
+var Host = class {
+  constructor(name) {
+    this.name = name;
+    /** In the order in which they have appeared. The array is replaced, never changed. */
+    this.addresses = [new Address(this, void 0)];
+    // Both are infinite until the name has addresses.
+    this.endedAt = Infinity;
+    this.refreshAt = Infinity;
+  }
+  /** Whether a lookup runs, or the first one is yet to come. */
+  get mayChange() {
+    return this.lookup !== void 0 || this.endedAt === Infinity;
+  }
+  /** Brings the next lookup forward, as the name may have moved. */
+  doubt() {
+    this.refreshAt = this.endedAt + MIN_FRESH_SECONDS;
+  }
+  /** Begins a lookup in the background, if one is due. */
+  refresh() {
+    if (!this.lookup && now() >= this.refreshAt)
+      this.resolve().catch(() => void 0);
+  }
+  /** Returns the lookup that runs, or begins one. */
+  resolve() {
+    return this.lookup ?? (this.lookup = this.run());
+  }
+  async run() {
+    try {
+      this.keep(await addressesOf(this.name));
+    } finally {
+      this.lookup = void 0;
+      if (this.addresses[0]?.found) {
+        this.endedAt = now();
+        this.refreshAt = this.endedAt + FRESH_SECONDS;
+      }
+    }
+  }
+  /** Name servers rotate their answers, which must not move a client. */
+  keep(answer2) {
+    const [first] = this.addresses;
+    if (first)
+      first.found ?? (first.found = answer2[0]);
+    const added = new Map(answer2.map((found) => [found.address, found]));
+    const kept = this.addresses.filter(({ found }) => found && added.delete(found.address));
+    if (added.size === 0 && kept.length === this.addresses.length)
+      return;
+    const others = [...added.values()].map((found) => new Address(this, found));
+    this.addresses = [...kept, ...others].slice(0, MAX_ADDRESSES);
+  }
+};
+var hosts = /* @__PURE__ */ new Map();
+function hostOf(url) {
+  const { hostname } = new URL(url);
+  if (/^\[|^[\d.]+$/.test(hostname))
+    return void 0;
+  const host2 = hosts.get(hostname) ?? new Host(hostname);
+  hosts.set(hostname, host2);
+  trim(hosts, MAX_HOSTS);
+  return host2;
+}
+var dns = async () => loadModule("node:dns");
+async function addressesOf(name) {
+  const module2 = await dns();
+  const options = { all: true, hints: isWindows() ? 0 : module2.ADDRCONFIG };
+  return new Promise((resolve, reject) => {
+    module2.lookup(name, options, (error, found, family = 4) => {
+      const all = typeof found === "string" ? [{ address: found, family }] : found ?? [];
+      if (!error && all.length > 0)
+        return resolve(all);
+      const syscall = "getaddrinfo";
+      reject(error ?? Object.assign(new Error(`${name} has no address`), { syscall }));
+    });
+  });
+}
 
 // src/search.ts
 var SILENT_SECONDS = 0.2;
@@ -2434,10 +2386,6 @@ var Node = class {
   get takesHistory() {
     return this.history !== void 0 || isOnNode(this.fetcher);
   }
-  /** Whether its requests are known to use the network. The option fetch may do anything. */
-  get isOnLink() {
-    return !this.fetcher || isFetched(this.url);
-  }
   /** Returns the URL of a machine's path, and the address, for a message. */
   describe(path) {
     const found = this.address?.found;
@@ -2593,8 +2541,7 @@ var Node = class {
         this.history ?? (this.history = historyIn(got.message));
       if (got.wrongUrl !== void 0)
         this.wrongAt = now();
-      const mayLackName = address && !headers.Authorization && !isOnNode(this.fetcher);
-      return got.status === 401 && mayLackName ? got.with({ status: 0 }) : got;
+      return got;
     } catch (error) {
       const problem = lost(this.describe(machine), error);
       if (problem.wrongUrl !== void 0) {
@@ -2629,7 +2576,6 @@ var Node = class {
   }
 };
 var NO_ADDRESSES = [void 0];
-var behindName = ([first, ...others]) => others.length > 0 ? [void 0, ...others, first] : NO_ADDRESSES;
 var Nodes = class {
   constructor(urls, fetcher, closed) {
     this.fetcher = fetcher;
@@ -2652,7 +2598,7 @@ var Nodes = class {
     };
     this.choice = new Choice(() => isOnNode(fetcher) ? this.all : [], closed);
     this.leaders = new Leaders(this, closed);
-    this.endpoints = [...new Set(urls)].map((url) => ({ url, addresses: [], nodes: [] }));
+    this.endpoints = [...new Set(urls)].map((url) => ({ url, host: isOnNode(fetcher) ? hostOf(url) : void 0, addresses: [], nodes: [] }));
     const [first] = this.all;
     if (!first)
       throw new TypeError("a client needs at least one URL");
@@ -2710,8 +2656,6 @@ var Nodes = class {
       return;
     if (LEADERLESS_ERRORS.includes(problem.error))
       node.wantsNewConnection = true;
-    if (problem.wrongUrl === void 0 && problem.error !== "busy")
-      this.spread(node);
     this.leaders.leave(node, machine, problem);
     node.address?.host.doubt();
     const isDown = (problem.isSilence || problem.error === "other_history") && this.all.length > 1;
@@ -2726,14 +2670,6 @@ var Nodes = class {
     for (let n = this.all.length; n > 0 && this.of(machine) === node; n--)
       machine.place++;
   }
-  /** Lets the addresses of a name stand in for the node that fetch has chosen. */
-  spread({ url, address }) {
-    const endpoint = this.endpoints.find((each) => each.url === url);
-    if (!endpoint || address || !isFetched(url))
-      return;
-    endpoint.failedHost ?? (endpoint.failedHost = hostOf(url));
-    endpoint.failedHost?.recheck();
-  }
   advance(node) {
     const { all } = this;
     if (node !== this.current)
@@ -2743,19 +2679,15 @@ var Nodes = class {
   }
   /** Follows the lookups. The requests under way at an address that is gone go on. */
   update() {
-    const mayChoose = isOnNode(this.fetcher);
     for (const endpoint of this.endpoints) {
-      if (mayChoose && endpoint.host === void 0)
-        endpoint.host = hostOf(endpoint.url) ?? null;
-      const host3 = mayChoose ? endpoint.host : endpoint.failedHost;
-      const addresses = host3?.addresses ?? NO_ADDRESSES;
+      const addresses = endpoint.host?.addresses ?? NO_ADDRESSES;
       if (addresses !== endpoint.addresses)
-        this.setAddresses(endpoint, addresses, mayChoose);
+        this.setAddresses(endpoint, addresses);
     }
   }
-  setAddresses(endpoint, addresses, mayChoose) {
+  setAddresses(endpoint, addresses) {
     const { url, nodes: old } = endpoint;
-    const nodes = (mayChoose ? addresses : behindName(addresses)).map((address) => old.find((node) => node.address === address) ?? new Node(++this.lastId, url, address, this.fetcher, this.newSearch, this.choice));
+    const nodes = addresses.map((address) => old.find((node) => node.address === address) ?? new Node(++this.lastId, url, address, this.fetcher, this.newSearch, this.choice));
     Object.assign(endpoint, { addresses, nodes });
     this.nodes = this.endpoints.flatMap((each) => each.nodes);
     if (old.includes(this.current) && !nodes.includes(this.current)) {
@@ -2763,13 +2695,13 @@ var Nodes = class {
     }
   }
 };
-function baseUrl(given) {
+function baseUrl(given, fetcher) {
   const url = given instanceof URL ? given.href : given;
   if (typeof url !== "string") {
     throw new TypeError(`a client needs a URL or an array of URLs, got ${typeof url}`);
   }
-  const isRelative = typeof location !== "undefined" && !/^[\w.-]+:/.test(url);
-  const fault = faultOf(url, isRelative);
+  const isOnPage = !isOnNode(fetcher) && typeof location !== "undefined";
+  const fault = faultOf(url, isOnPage && !/^[\w.-]+:/.test(url));
   if (fault)
     throw new TypeError(`${fault}, got "${url.replace(/^(\w+:\/\/)?[^]*@/, "$1***@")}"`);
   return `${url.replace(/\/$/, "")}/v1`;
@@ -3832,13 +3764,11 @@ var Dispatcher = class {
       }
       if (!lane.isWaiting && !this.slots.hasRoom(lane))
         return this.slots.enqueue(lane);
-      const { isOnLink } = this.nodes.of(lane.machine);
-      const maxLength = isOnLink ? this.window.batchLength : MAX_BATCH_LENGTH;
-      const flight = lane.take(maxLength, this.owners.sessionFor);
+      const flight = lane.take(this.window.batchLength, this.owners.sessionFor);
       if (!flight)
         break;
       const node = this.nodeFor(flight.attempts[0].call, lane.machine);
-      if (isOnLink && !this.window.admit(flight))
+      if (!this.window.admit(flight))
         return lane.putBack(flight);
       void this.fly(this.tripFor(flight, node));
     }
@@ -4524,18 +4454,18 @@ var Starts = class {
     this.watches = /* @__PURE__ */ new Map();
     this.holds = /* @__PURE__ */ new Set();
   }
-  isAwaited(watch2) {
-    return this.holds.size > 0 && this.watches.has(watch2);
+  isAwaited(watch) {
+    return this.holds.size > 0 && this.watches.has(watch);
   }
-  add(watch2) {
+  add(watch) {
     this.all.set(this.name, this);
-    this.watches.set(watch2, ++this.count);
+    this.watches.set(watch, ++this.count);
     if (this.watches.size > MAX_STARTING)
       this.giveUp(this.oldest);
   }
   /** Records that a watch has a position, or has ended. */
-  remove(watch2) {
-    if (!this.watches.delete(watch2))
+  remove(watch) {
+    if (!this.watches.delete(watch))
       return;
     if (this.watches.size === 0)
       this.all.delete(this.name);
@@ -4578,18 +4508,18 @@ var Starts = class {
     return number;
   }
   giveUp(last, isDue = () => true) {
-    for (const [watch2, number] of this.watches) {
+    for (const [watch, number] of this.watches) {
       if (number > last)
         break;
-      if (!isDue(watch2))
+      if (!isDue(watch))
         continue;
-      this.remove(watch2);
-      watch2.giveUp();
+      this.remove(watch);
+      watch.giveUp();
     }
   }
   wakeAll() {
-    for (const watch2 of this.watches.keys())
-      watch2.wake();
+    for (const watch of this.watches.keys())
+      watch.wake();
   }
 };
 
@@ -4619,7 +4549,7 @@ var Tokens = class {
     this.version++;
     this.pending = this.present = void 0;
     if (typeof source !== "function")
-      this.note(checked2(source));
+      this.note(checked(source));
     else if (!this.isOfPage)
       this.last = void 0;
     else if (this.listeners.size > 0)
@@ -4628,7 +4558,7 @@ var Tokens = class {
   }
   /** Reports whether the next token may be another than an earlier result of current. */
   mayDifferFrom(token) {
-    return typeof this.given === "function" || checked2(this.given) !== token;
+    return typeof this.given === "function" || checked(this.given) !== token;
   }
   /** The seconds for which the client waits for a token. */
   get patience() {
@@ -4641,7 +4571,7 @@ var Tokens = class {
   current(signal) {
     const { given } = this;
     if (typeof given !== "function")
-      return checked2(given);
+      return checked(given);
     const asked = this.isOfPage ? this.pending ?? this.askForPage(given) : ask(given, this.patience);
     if (!signal || !(asked instanceof Promise))
       return asked;
@@ -4738,19 +4668,19 @@ function ask(source, seconds) {
   try {
     const token = source();
     if (typeof token !== "object" || token === null)
-      return checked2(token);
+      return checked(token);
     let timer;
     return new Promise((resolve) => {
       const late = () => failed(`no token after ${seconds} s`).with({ isTokenLate: true });
       timer = setTimeout(() => resolve(late()), delayOf(seconds));
-      void Promise.resolve(token).then(checked2, failed).then(resolve);
+      void Promise.resolve(token).then(checked, failed).then(resolve);
     }).finally(() => clearTimeout(timer));
   } catch (error) {
     return failed(error);
   }
 }
 var isAscii = remembered((token) => /^[!-~]*$/.test(token));
-function checked2(token) {
+function checked(token) {
   const text = typeof token === "string" ? token.trim() : token ?? "";
   if (typeof text === "string" && isAscii(text))
     return text;
@@ -5218,7 +5148,7 @@ var Client = class {
     checkOptions("Client", options, CLIENT_OPTIONS);
     const list = Array.isArray(urls) ? urls : [urls];
     const path = options.machine === void 0 ? "" : `/machines/${segment(options.machine)}`;
-    this.roots = list.map(baseUrl);
+    this.roots = list.map((url) => baseUrl(url, options.fetch));
     this.urls = this.roots.map((root) => root + path);
     this.machines = new Machines(options.machine, path);
     this.machine = this.machines.own;

@@ -40,6 +40,7 @@ function checkOptions(of, options, valid) {
 // src/platform.ts
 var host = globalThis;
 var isNode = Boolean(host.process?.versions?.node);
+var isNodeItself = isNode && host.process?.type !== "renderer" && /^(Node\.js|Mozilla)/.test(host.navigator?.userAgent ?? "Node.js");
 var isBrowser = !isNode && "location" in globalThis && ("document" in globalThis || "importScripts" in globalThis);
 var MAX_TIMER_MS = 2 ** 31 - 1;
 var delayOf = (seconds) => Math.min(Math.ceil(1e3 * seconds), MAX_TIMER_MS);

@@ -112,8 +112,8 @@ var NodeProcess = class {
   }
   async waitUntilReady(timeout) {
     const line = await within(timeout, Promise.race([this.firstLine(), this.ended.then(() => "")]));
-    if (line?.startsWith('{"url":')) {
-      const ready = JSON.parse(line);
+    const ready = readyIn(line ?? "");
+    if (ready) {
       this.dir = ready.dir;
       const { child } = this;
       for (const handle of [child, child.stdin, child.stdout, child.stderr])
@@ -148,6 +148,14 @@ ${this.log.trimEnd()}`);
     });
   }
 };
+function readyIn(line) {
+  try {
+    const ready = JSON.parse(line);
+    return typeof ready.url === "string" ? ready : void 0;
+  } catch {
+    return void 0;
+  }
+}
 function within(seconds, promise) {
   return new Promise((resolve, reject) => {
     const timer = (0, import_node_timers.setTimeout)(() => resolve(void 0), 1e3 * seconds);

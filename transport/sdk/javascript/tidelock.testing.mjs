@@ -87,8 +87,8 @@ var NodeProcess = class {
   }
   async waitUntilReady(timeout) {
     const line = await within(timeout, Promise.race([this.firstLine(), this.ended.then(() => "")]));
-    if (line?.startsWith('{"url":')) {
-      const ready = JSON.parse(line);
+    const ready = readyIn(line ?? "");
+    if (ready) {
       this.dir = ready.dir;
       const { child } = this;
       for (const handle of [child, child.stdin, child.stdout, child.stderr])
@@ -123,6 +123,14 @@ ${this.log.trimEnd()}`);
     });
   }
 };
+function readyIn(line) {
+  try {
+    const ready = JSON.parse(line);
+    return typeof ready.url === "string" ? ready : void 0;
+  } catch {
+    return void 0;
+  }
+}
 function within(seconds, promise) {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => resolve(void 0), 1e3 * seconds);

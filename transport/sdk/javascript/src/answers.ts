@@ -3,7 +3,7 @@
 import { RedirectError } from "./http.js";
 import type { Reply } from "./nodes.js";
 import { type Outcome, outcomeOfLine, outcomeOfLoss, outcomeOfResponse } from "./outcomes.js";
-import { isHandshakeFault, isOfOtherAuthority, wasIdle } from "./platform.js";
+import { isSetupFault, remedyFor, wasIdle } from "./platform.js";
 
 const MAX_BACKOFF_SECONDS = 2;
 const TRANSIENT_STATUSES = [0, 408, 421, 429, 502, 503, 504];
@@ -117,14 +117,11 @@ export const isProgress = (answer: Answer): boolean =>
 
 export function lost(url: string, error: unknown): Problem {
   const cause = (error as { cause?: unknown } | undefined)?.cause ?? error;
-  const remedy = isOfOtherAuthority(cause)
-    ? "; set NODE_EXTRA_CA_CERTS to the node's CA certificate, ca.pem"
-    : "";
-  const message = `${url}: ${String(cause)}${remedy}`;
+  const message = `${url}: ${String(cause)}${remedyFor(cause)}`;
   const problem = new Problem("no_answer", message, outcomeOfLoss(error));
   problem.wasIdle = wasIdle(error);
   problem.isRedirect = error instanceof RedirectError;
-  if (isHandshakeFault(error)) problem.wrongUrl = url;
+  if (isSetupFault(error)) problem.wrongUrl = url;
   return problem;
 }
 

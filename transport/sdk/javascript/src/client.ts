@@ -73,7 +73,7 @@ export class Client {
     checkOptions("Client", options, CLIENT_OPTIONS);
     const list: unknown[] = Array.isArray(urls) ? urls : [urls];
     const path = options.machine === undefined ? "" : `/machines/${segment(options.machine)}`;
-    this.roots = list.map(baseUrl);
+    this.roots = list.map((url) => baseUrl(url, options.fetch));
     this.urls = this.roots.map((root) => root + path);
     this.machines = new Machines(options.machine, path);
     this.machine = this.machines.own;

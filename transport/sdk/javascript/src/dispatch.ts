@@ -216,12 +216,10 @@ export class Dispatcher {
         return;
       }
       if (!lane.isWaiting && !this.slots.hasRoom(lane)) return this.slots.enqueue(lane);
-      const { isOnLink } = this.nodes.of(lane.machine);
-      const maxLength = isOnLink ? this.window.batchLength : MAX_BATCH_LENGTH;
-      const flight = lane.take(maxLength, this.owners.sessionFor);
+      const flight = lane.take(this.window.batchLength, this.owners.sessionFor);
       if (!flight) break;
       const node = this.nodeFor((flight.attempts[0] as Attempt).call, lane.machine);
-      if (isOnLink && !this.window.admit(flight)) return lane.putBack(flight);
+      if (!this.window.admit(flight)) return lane.putBack(flight);
       void this.fly(this.tripFor(flight, node));
     }
     if (lane.timer !== undefined) clearTimeout(lane.timer);

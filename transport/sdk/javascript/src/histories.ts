@@ -10,6 +10,7 @@
 
 import type { Node } from "./nodes.js";
 import { onAbort } from "./platform.js";
+import { historyIdIn } from "./texts.js";
 
 const POLL_SECONDS = 1; // for which the choice waits for nodes that do not answer
 const MINORITY_SECONDS = 0.25; // the same, once they are too few for a majority
@@ -29,7 +30,7 @@ export const NO_HISTORY: History = { id: "0".repeat(16) };
 type Vote = History | undefined;
 
 export function historyIn(refusal: string): History | undefined {
-  const id = /the node has history ([0-9a-f]{16})/.exec(refusal)?.[1];
+  const id = historyIdIn(refusal);
   return id ? { id } : undefined;
 }
 

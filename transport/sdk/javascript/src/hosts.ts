@@ -80,13 +80,6 @@ export class Host {
     if (!this.lookup && now() >= this.refreshAt) this.resolve().catch(() => undefined);
   }
 
-  /** Is doubt and refresh for a name that fetch resolves: no request waits for its first lookup. */
-  recheck(): void {
-    this.doubt();
-    if (this.endedAt === Infinity) this.resolve().catch(() => undefined);
-    else this.refresh();
-  }
-
   /** Returns the lookup that runs, or begins one. */
   resolve(): Promise<void> {
     return (this.lookup ??= this.run());

@@ -1,16 +1,16 @@
 // One request and its response, by fetch or by the faster modules of Node.
 
 import type { Address } from "./hosts.js";
-import { isFetchOfNode, startOnNode } from "./node-http.js";
+import { startOnNode } from "./node-http.js";
 import type { ClientOptions } from "./options.js";
-import { isFetched, steer, watch } from "./steering.js";
+import { isNodeItself } from "./platform.js";
 
 export interface Outgoing {
   method: string;
   path: string;
   body?: string;
   headers: Record<string, string>;
-  /** Where it connects, if the URL has a name. */
+  /** Where node:http connects, if the URL has a name. */
   address?: Address;
   /** Is asked after the lookup of that address. If it says no, the request fails unsent. */
   mayConnect?: () => boolean;
@@ -49,7 +49,7 @@ export function start(url: string, request: Outgoing, fetcher: ClientOptions["fe
 }
 
 /** Reports whether requests go by the modules of Node. */
-export const isOnNode = (fetcher: ClientOptions["fetch"]): boolean => !fetcher && isFetchOfNode();
+export const isOnNode = (fetcher: ClientOptions["fetch"]): boolean => !fetcher && isNodeItself;
 
 /** Reads a response by lines, and calls hear for each part of its body. */
 export function replyOf(url: string, { status, headers, read }: Incoming, hear: () => void): Reply {
@@ -77,20 +77,17 @@ export function replyOf(url: string, { status, headers, read }: Incoming, hear: 
 }
 
 function startByFetch(url: string, request: Outgoing, fetcher: ClientOptions["fetch"]): Transfer {
-  const { method, path, body, address } = request;
+  const { method, path, body } = request;
   const limit = new AbortController();
   let reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
   let isRead = false;
   const send = async (): Promise<Incoming> => {
-    const watching = watch(url);
-    if (watching) await watching;
-    const [to, further] = address ? steer(url, address) : [url, {}];
-    const headers = { ...request.headers, ...further };
-    // fetch cannot choose a connection, but undici closes the one that it takes.
-    if (request.wantsNewConnection && isFetched(url)) headers.Connection = "close";
+    const headers = { ...request.headers };
+    // fetch cannot choose a connection, but that of Node closes the one that it takes.
+    if (request.wantsNewConnection && isNodeItself) headers.Connection = "close";
     // Cloudflare Workers refuse redirect: "error", and options such as cache and credentials.
     const init: RequestInit = { method, body, headers, redirect: "manual", signal: limit.signal };
-    const response = await (fetcher ?? fetch)(to + path, init);
+    const response = await (fetcher ?? fetch)(url + path, init);
     const read = async (take: (text: string) => void): Promise<void> => {
       reader = response.body?.getReader();
       for (const decoder = new TextDecoder(); !isRead; ) {

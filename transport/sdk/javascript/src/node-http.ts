@@ -3,6 +3,7 @@
 import type { Address } from "./hosts.js";
 import type { Incoming, Outgoing, Transfer } from "./http.js";
 import { ageOf, loadModule, moment, now } from "./platform.js";
+import { type Agents, type Env, globalEnvOf, proxyEnvFor } from "./proxy.js";
 
 const IDLE_SECONDS = 110; // for which a connection is kept; a node keeps it for 120
 const SAFE_IDLE_SECONDS = 4; // few proxies close a connection sooner
@@ -12,7 +13,7 @@ const MAX_TARGETS = 1024;
 const HEADERS = { "Content-Type": "text/plain;charset=UTF-8", "User-Agent": "tidelock" };
 
 // The parts of Node that this file uses. The package compiles without the types of Node.
-interface Module {
+interface Module extends Agents {
   Agent: new (options: object) => Agent;
   request(options: object, respond: (response: Response) => void): Request;
 }
@@ -38,48 +39,6 @@ interface Response {
   on(event: "error", listener: (error: Error) => void): void;
 }
 
-const host = globalThis as {
-  fetch?: unknown;
-  [key: symbol]: object | undefined;
-};
-
-// undici 8 keeps its dispatcher in the second symbol, and a wrapper of that in the first.
-const FIRST_DISPATCHER = Symbol.for("undici.globalDispatcher.1");
-const SECOND_DISPATCHER = Symbol.for("undici.globalDispatcher.2");
-let checked: { fetch?: unknown; first?: object; second?: object; isOfNode?: boolean } = {};
-
-/**
- * Reports whether the global fetch is that of Node, as it comes. Tests, tracers and frameworks
- * replace it, also before this package loads, so only its source tells. A dispatcher of the
- * program's own gives it a proxy or certificates.
- */
-export function isFetchOfNode(): boolean {
-  const { fetch, [FIRST_DISPATCHER]: first, [SECOND_DISPATCHER]: second } = host;
-  if (fetch !== checked.fetch || first !== checked.first || second !== checked.second) {
-    const isWrapper = second !== undefined && first?.constructor.name === "Dispatcher1Wrapper";
-    const arePlain = isPlain(second) && (isWrapper || isPlain(first));
-    const isOfNode = /internal\/deps\/undici|lazyUndici\(\)/.test(String(fetch)) && arePlain;
-    checked = { fetch, first, second, isOfNode };
-  }
-  return checked.isOfNode === true;
-}
-
-/** Reports whether a dispatcher is missing, or is an Agent that connects and sends as any does. */
-function isPlain(dispatcher: object | undefined): boolean {
-  if (!dispatcher) return true;
-  const field = (name: string): unknown => {
-    const key = Object.getOwnPropertySymbols(dispatcher).find((s) => s.description === name);
-    return key && Reflect.get(dispatcher, key);
-  };
-  const options = field("options") as { connect?: unknown } | undefined;
-  const factory = field("factory") as { name: string } | undefined;
-  const hasOwnFactory = factory !== undefined && !factory.name.startsWith("defaultFactory");
-  const isIntercepted =
-    Reflect.get(dispatcher, "dispatch") !== Object.getPrototypeOf(dispatcher)?.dispatch;
-  const isChanged = Boolean(options?.connect) || hasOwnFactory || isIntercepted;
-  return dispatcher.constructor.name === "Agent" && !isChanged;
-}
-
 /**
  * The kept connections of one protocol, to one address of a name or to the URLs that have no name.
  * All clients share them, and they keep no process alive.
@@ -91,16 +50,29 @@ class Pool {
   private lastAwake = moment();
   private watch: ReturnType<typeof setInterval> | undefined;
 
-  constructor(private readonly module: Module) {
-    const timeout = 1000 * IDLE_SECONDS; // closes only idle sockets
-    const probes = { keepAlive: true, keepAliveMsecs: 1000 * SAFE_IDLE_SECONDS };
-    this.agent = new module.Agent({ ...probes, maxFreeSockets: MAX_IDLE_SOCKETS, timeout });
+  constructor(
+    private readonly module: Module,
+    private readonly protocol: string,
+    private readonly globalEnv: Env | undefined = globalEnvOf(module),
+  ) {
+    this.agent = new module.Agent({
+      keepAlive: true,
+      keepAliveMsecs: 1000 * SAFE_IDLE_SECONDS,
+      maxFreeSockets: MAX_IDLE_SOCKETS,
+      timeout: 1000 * IDLE_SECONDS, // closes only idle sockets
+      proxyEnv: proxyEnvFor(protocol, globalEnv),
+    });
+  }
+
+  /** An agent keeps its proxy, so it serves only until the program sets another. */
+  get isCurrent(): boolean {
+    return this.globalEnv === globalEnvOf(this.module);
   }
 
   /** An agent keeps connections by name, so each address needs its own. */
   at(address: Address | undefined): Pool {
     if (!address) return this;
-    const pool = this.ofAddresses.get(address) ?? new Pool(this.module);
+    const pool = this.ofAddresses.get(address) ?? new Pool(this.module, this.protocol);
     this.ofAddresses.set(address, pool);
     return pool;
   }
@@ -147,9 +119,9 @@ const targets = new Map<string, URL>();
 /** Resolves to undefined if the module cannot be loaded. */
 function poolOf(protocol: string): Pool | Promise<Pool | undefined> {
   const known = pools.get(protocol);
-  if (known) return known;
+  if (known instanceof Promise || known?.isCurrent) return known;
   const keep = (module: Module): Pool => {
-    const pool = new Pool(module);
+    const pool = new Pool(module, protocol);
     pools.set(protocol, pool);
     return pool;
   };
@@ -168,7 +140,7 @@ function targetOf(url: string): URL {
 }
 
 /**
- * Begins a request, by byFetch if Node's modules cannot be loaded.
+ * Begins a request, by byFetch if Node's modules cannot be loaded, as in Jest before Node 20.16.
  *
  * A kept connection may break because the server has just closed it, or after the server has acted.
  * The two look alike, so the error is that of a request that was sent, and nothing is repeated

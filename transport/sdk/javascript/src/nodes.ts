@@ -10,7 +10,6 @@ import type { ClientOptions } from "./options.js";
 import { ofOwnFetch } from "./outcomes.js";
 import { delayOf, isUnreached, now, onAbort, randomId } from "./platform.js";
 import { SILENT_SECONDS, Search } from "./search.js";
-import { isFetched } from "./steering.js";
 import { LARGE_LENGTH, Uploads } from "./uploads.js";
 
 const RECHECK_SECONDS = 1; // between two probes of a node that is down
@@ -53,7 +52,7 @@ export class Node {
   wrongAt = -Infinity;
   /** When its address has last failed to take a connection. */
   unreachedAt = -Infinity;
-  /** The last failure to set up TLS with it. */
+  /** The last failure to set up TLS or a proxy for it. */
   mistake: { readonly message: string; readonly time: number } | undefined;
   /** It has failed to answer, and has not answered a probe since. */
   isDown = false;
@@ -100,11 +99,6 @@ export class Node {
   /** Whether a request may state a machine's history. A proxy may allow a page no such header. */
   get takesHistory(): boolean {
     return this.history !== undefined || isOnNode(this.fetcher);
-  }
-
-  /** Whether its requests are known to use the network. The option fetch may do anything. */
-  get isOnLink(): boolean {
-    return !this.fetcher || isFetched(this.url);
   }
 
   /** Returns the URL of a machine's path, and the address, for a message. */
@@ -271,9 +265,7 @@ export class Node {
       if (!(got instanceof Problem)) return got;
       if (got.status === 421) this.history ??= historyIn(got.message);
       if (got.wrongUrl !== undefined) this.wrongAt = now();
-      // A program's fetch may add its credentials only to a URL that has the name.
-      const mayLackName = address && !headers.Authorization && !isOnNode(this.fetcher);
-      return got.status === 401 && mayLackName ? got.with({ status: 0 }) : got;
+      return got;
     } catch (error) {
       const problem = lost(this.describe(machine), error);
       if (problem.wrongUrl !== undefined) {
@@ -310,17 +302,11 @@ type Addresses = readonly (Address | undefined)[];
 
 const NO_ADDRESSES = [undefined];
 
-/** Returns the name, and then its addresses. fetch has most likely chosen the first of those. */
-const behindName = ([first, ...others]: Addresses): Addresses =>
-  others.length > 0 ? [undefined, ...others, first] : NO_ADDRESSES;
-
 /** A URL of the client, with a node for each of its addresses. */
 interface Endpoint {
   readonly url: string;
-  /** Undefined until requests go by the modules of Node, and null if the URL has no name. */
-  host?: Host | null;
-  /** The host, once a request has failed at the address that fetch has chosen. */
-  failedHost?: Host;
+  /** Undefined if the URL has no name, or if fetch resolves that. */
+  readonly host: Host | undefined;
   /** Those of the host from which nodes were made. */
   addresses: Addresses;
   nodes: readonly Node[];
@@ -332,8 +318,7 @@ interface Endpoint {
  * answer is down for all machines; an error that it reports moves only that machine.
  *
  * Each address of a name is a node. Until its first lookup, a URL has one node, which then takes
- * the first address. A URL that fetch resolves stays one node until that fails. On Node, its
- * addresses are then further nodes.
+ * the first address. A URL that fetch resolves stays one node.
  */
 export class Nodes {
   readonly leaders: Leaders;
@@ -350,7 +335,8 @@ export class Nodes {
   ) {
     this.choice = new Choice(() => (isOnNode(fetcher) ? this.all : []), closed);
     this.leaders = new Leaders(this, closed);
-    this.endpoints = [...new Set(urls)].map((url) => ({ url, addresses: [], nodes: [] }));
+    this.endpoints = [...new Set(urls)].map((url) =>
+      ({ url, host: isOnNode(fetcher) ? hostOf(url) : undefined, addresses: [], nodes: [] }));
     const [first] = this.all;
     if (!first) throw new TypeError("a client needs at least one URL");
     this.current = first;
@@ -408,7 +394,6 @@ export class Nodes {
   leave(node: Node, machine: Machine, problem: Problem, isOfLocalRead = false): void {
     if (problem.wasIdle) return;
     if (LEADERLESS_ERRORS.includes(problem.error)) node.wantsNewConnection = true;
-    if (problem.wrongUrl === undefined && problem.error !== "busy") this.spread(node);
     this.leaders.leave(node, machine, problem);
     node.address?.host.doubt();
     const isDown = (problem.isSilence || problem.error === "other_history") && this.all.length > 1;
@@ -417,14 +402,6 @@ export class Nodes {
     if (machine.isOwn) return;
     if (isOfLocalRead && this.ofLocalReads(machine) === node) machine.skips++;
     for (let n = this.all.length; n > 0 && this.of(machine) === node; n--) machine.place++;
-  }
-
-  /** Lets the addresses of a name stand in for the node that fetch has chosen. */
-  private spread({ url, address }: Node): void {
-    const endpoint = this.endpoints.find((each) => each.url === url);
-    if (!endpoint || address || !isFetched(url)) return;
-    endpoint.failedHost ??= hostOf(url);
-    endpoint.failedHost?.recheck();
   }
 
   private advance(node: Node): void {
@@ -436,18 +413,15 @@ export class Nodes {
 
   /** Follows the lookups. The requests under way at an address that is gone go on. */
   private update(): void {
-    const mayChoose = isOnNode(this.fetcher);
     for (const endpoint of this.endpoints) {
-      if (mayChoose && endpoint.host === undefined) endpoint.host = hostOf(endpoint.url) ?? null;
-      const host = mayChoose ? endpoint.host : endpoint.failedHost;
-      const addresses = host?.addresses ?? NO_ADDRESSES;
-      if (addresses !== endpoint.addresses) this.setAddresses(endpoint, addresses, mayChoose);
+      const addresses = endpoint.host?.addresses ?? NO_ADDRESSES;
+      if (addresses !== endpoint.addresses) this.setAddresses(endpoint, addresses);
     }
   }
 
-  private setAddresses(endpoint: Endpoint, addresses: Addresses, mayChoose: boolean): void {
+  private setAddresses(endpoint: Endpoint, addresses: Addresses): void {
     const { url, nodes: old } = endpoint;
-    const nodes = (mayChoose ? addresses : behindName(addresses)).map((address) =>
+    const nodes = addresses.map((address) =>
       old.find((node) => node.address === address) ??
       new Node(++this.lastId, url, address, this.fetcher, this.newSearch, this.choice));
     Object.assign(endpoint, { addresses, nodes });
@@ -470,14 +444,14 @@ export class Nodes {
   };
 }
 
-/** Returns the URL of a node with /v1. On a page, url may be relative. */
-export function baseUrl(given: unknown): string {
+/** Returns the URL of a node with /v1. On a page, fetch takes a relative url. */
+export function baseUrl(given: unknown, fetcher: ClientOptions["fetch"]): string {
   const url = given instanceof URL ? given.href : given;
   if (typeof url !== "string") {
     throw new TypeError(`a client needs a URL or an array of URLs, got ${typeof url}`);
   }
-  const isRelative = typeof location !== "undefined" && !/^[\w.-]+:/.test(url);
-  const fault = faultOf(url, isRelative);
+  const isOnPage = !isOnNode(fetcher) && typeof location !== "undefined";
+  const fault = faultOf(url, isOnPage && !/^[\w.-]+:/.test(url));
   if (fault) throw new TypeError(`${fault}, got "${url.replace(/^(\w+:\/\/)?[^]*@/, "$1***@")}"`);
   return `${url.replace(/\/$/, "")}/v1`;
 }

@@ -21,7 +21,7 @@ export interface ClientOptions {
   timeout?: number;
   /** A stream that is quiet for this long moves to the next node: 15 by default. */
   silence?: number;
-  /** Replaces the global `fetch`, for example to present a client certificate. */
+  /** Sends the requests. On Node, the global `fetch` is used only if it is passed here. */
   fetch?: (url: string, init: RequestInit) => Promise<Response>;
 }
 

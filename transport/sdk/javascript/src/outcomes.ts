@@ -14,7 +14,7 @@ import { digestOf } from "./digest.js";
 import { Refused, Unknown } from "./errors.js";
 import { trim } from "./machines.js";
 import type { Reply } from "./nodes.js";
-import { ageOf, isHandshakeFault, isUnsent, moment } from "./platform.js";
+import { ageOf, isSetupFault, isUnsent, moment } from "./platform.js";
 import { DROP_KEY, OWN_KEY, keyOf } from "./sessions.js";
 import { userOf } from "./users.js";
 import type { Call } from "./wire.js";
@@ -41,7 +41,7 @@ export type Outcome =
 
 /** A request without a response may have been applied, unless it had no connection. */
 export const outcomeOfLoss = (error: unknown): Outcome =>
-  isUnsent(error) || isHandshakeFault(error) ? "unsent" : "unknown";
+  isUnsent(error) || isSetupFault(error) ? "unsent" : "unknown";
 
 /** The caller's own fetch may have tried twice, and reports only the last failure. */
 export const ofOwnFetch = (problem: Problem): Problem => problem.with({ outcome: "unknown" });

@@ -1,14 +1,29 @@
 // What differs between browsers, Node and other runtimes.
 
+import { isOfPlainText } from "./texts.js";
+
 const host = globalThis as {
+  navigator?: { userAgent?: string };
   process?: {
     versions?: { node?: string };
     platform?: string;
+    type?: string;
     getBuiltinModule?: (name: string) => unknown;
   };
 };
 
+/** The code of the error for a proxy that node:http cannot use. Node has the same. */
+export const BAD_PROXY = "ERR_PROXY_INVALID_CONFIG";
+
+/** It is Node, or a runtime that imitates Node. */
 export const isNode = Boolean(host.process?.versions?.node);
+
+/**
+ * Deno, Bun and edge runtimes name themselves as the user agent. Node 18 and 20 have none, and
+ * jsdom sets that of a browser. A page in Electron has the network of its browser.
+ */
+export const isNodeItself = isNode && host.process?.type !== "renderer" &&
+  /^(Node\.js|Mozilla)/.test(host.navigator?.userAgent ?? "Node.js");
 
 /**
  * A page has one user and six connections to a node. A server may have many of both, and one that
@@ -67,12 +82,13 @@ export const isUnreached = (error: unknown): boolean =>
 export const wasIdle = (error: unknown): boolean =>
   (error as { wasIdle?: unknown } | undefined)?.wasIdle === true;
 
-/** Reports whether an error of fetch proves that no request has left. Browsers do not tell. */
+/** Reports whether an error proves that no request has left. Browsers do not tell. */
 export function isUnsent(error: unknown): boolean {
   type Cause = { code?: unknown; syscall?: unknown } | undefined;
   const cause = (error as { cause?: Cause } | undefined)?.cause;
   const codes = /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/;
-  const isConnecting = isUnreached(error) || cause?.syscall === "getaddrinfo";
+  const isConnecting =
+    isUnreached(error) || cause?.syscall === "getaddrinfo" || cause?.code === "ERR_PROXY_TUNNEL";
   return isConnecting || codes.test(String(cause?.code));
 }
 
@@ -106,21 +122,25 @@ export function onAbort(signal: AbortSignal | undefined, listener: () => void): 
   return () => all.delete(listener);
 }
 
-/** Reports whether an error says that a certificate is not of an authority that Node trusts. */
-export function isOfOtherAuthority(cause: unknown): boolean {
-  const codes = /^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED_CERT|^CERT_SIGNATURE_FAILURE$/;
-  return codes.test(String((cause as { code?: unknown } | undefined)?.code));
+/** Returns the next step after an error of TLS, as the end of a message. */
+export function remedyFor(cause: unknown): string {
+  const code = String((cause as { code?: unknown } | undefined)?.code);
+  if (/^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED_CERT|^CERT_SIGNATURE_FAILURE$/.test(code)) {
+    return "; set NODE_EXTRA_CA_CERTS to the node's CA certificate, ca.pem";
+  }
+  const isWanted = code === "ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED";
+  return isWanted ? "; give the client an option fetch that presents a certificate" : "";
 }
 
 /**
- * Reports whether an error says that TLS cannot be set up: one side does not accept the other's
- * certificate, or the port is not for TLS. Browsers do not tell.
+ * Reports whether an error says that no connection can be set up: one side does not accept the
+ * other's certificate, the port is not for TLS, or the proxy is unusable. Browsers do not tell.
  */
-export function isHandshakeFault(error: unknown): boolean {
+export function isSetupFault(error: unknown): boolean {
   type Fault = { code?: unknown; message?: unknown; cause?: Fault } | undefined;
   const fault = (error as Fault)?.cause ?? (error as Fault);
   const codes = /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^INVALID_(CA|PURPOSE)$|ALERT_UNKNOWN_CA$/;
   // The message alone may also come after the request. With this code, its writing has failed.
-  const isPlain = fault?.code === "EPROTO" && /wrong version number/.test(String(fault.message));
-  return isPlain || codes.test(String(fault?.code));
+  const isPlain = fault?.code === "EPROTO" && isOfPlainText(String(fault.message));
+  return isPlain || fault?.code === BAD_PROXY || codes.test(String(fault?.code));
 }

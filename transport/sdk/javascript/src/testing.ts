@@ -144,8 +144,8 @@ class NodeProcess {
 
   async waitUntilReady(timeout: number): Promise<Ready> {
     const line = await within(timeout, Promise.race([this.firstLine(), this.ended.then(() => "")]));
-    if (line?.startsWith('{"url":')) {
-      const ready = JSON.parse(line) as Ready;
+    const ready = readyIn(line ?? "");
+    if (ready) {
       this.dir = ready.dir;
       const { child } = this; // a test that lacks close must not keep this process alive
       for (const handle of [child, child.stdin, child.stdout, child.stderr]) handle.unref();
@@ -177,6 +177,15 @@ class NodeProcess {
         if (text.includes("\n")) resolve(output);
       });
     });
+  }
+}
+
+function readyIn(line: string): Ready | undefined {
+  try {
+    const ready = JSON.parse(line) as Ready;
+    return typeof ready.url === "string" ? ready : undefined;
+  } catch {
+    return undefined;
   }
 }
 

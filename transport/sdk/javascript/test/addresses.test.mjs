@@ -419,52 +419,7 @@ test("a program's own fetch or agent gets the name, which nobody looks up", asyn
   assert.deepEqual([names, site.lookups], [[site.name], 0]);
 });
 
-/** Returns a new dispatcher of Node's own undici. */
-async function newAgent(options) {
-  await fetch("data:,");
-  const [first, second] = [1, 2].map((n) => globalThis[Symbol.for(`undici.globalDispatcher.${n}`)]);
-  return new (second || first).constructor(options);
-}
-
-/** Each changes fetch as a program does, and resolves to the options of a client. */
-const ownFetches = {
-  "a wrapper of the global fetch": async (t, note) => {
-    const inner = fetch;
-    t.mock.method(globalThis, "fetch", (to, init) => (note(), inner(new Request(to, init))));
-    return {};
-  },
-  "a fetch with a dispatcher of its own": async (t, note) => {
-    const agent = await newAgent({ connect: { timeout: 1e5 } });
-    t.after(() => agent.destroy());
-    const dispatcher = { dispatch: (...all) => (note(), agent.dispatch(...all)) };
-    return { fetch: (to, init) => fetch(to, { dispatcher, ...init }) };
-  },
-};
-
-for (const [way, change] of Object.entries(ownFetches)) {
-  for (const [kind, bad] of Object.entries({ "cut off": cutOff, removed })) {
-    test(`${way} stays in use, and leaves a host that is ${kind}`, async (t) => {
-      const site = await nameOf(t, [bad, good]);
-      let requests = 0;
-      const options = { attempt: 1, ...(await change(t, () => requests++)) };
-      assert.equal(await clientOf(t, site.url, options).call("add", [site.name]), 1);
-      const signal = AbortSignal.timeout(1000 * PATIENCE);
-      assert.equal(await first(clientOf(t, site.url, options).follow("count", [site.name], { signal })), 1);
-      const hosts = site.sent.join("").match(/^host: .*$/gim);
-      assert.deepEqual([...new Set(hosts)], [`host: ${new URL(site.url).host}`]);
-      assert.ok(hosts.length <= requests);
-    });
-  }
-
-  test(`${way} gives TLS the name at each address`, async (t) => {
-    const site = await nameOf(t, [hanging, passTo(env.TIDELOCK_TLS_URL)], "localhost");
-    const options = { attempt: 1, ...(await change(t, () => undefined)) };
-    assert.equal(await clientOf(t, site.url.replace("http", "https"), options).query("count", ["a"]), 0);
-    assert.match(site.sent[1], /localhost/); // SNI
-  });
-}
-
-test("a mock gets only the name, also after a failure", async (t) => {
+test("the option fetch gets only the name, also after a failure", async (t) => {
   const [site, urls] = [await nameOf(t, [good, good]), []];
   const fetch = async (to, init) => {
     if (urls.push(to) < 4) return new Response("", { status: 503 });

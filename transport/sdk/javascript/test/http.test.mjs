@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { createServer } from "node:http";
+import http, { createServer } from "node:http";
 import { Socket, createServer as createRawServer } from "node:net";
 import test from "node:test";
 import { promisify } from "node:util";
@@ -35,10 +35,12 @@ async function serve(t, handle) {
 }
 
 /** Runs a module that imports the package after some statements. Resolves to what it prints. */
-async function run(before, after) {
+async function run(before, after, variables = {}, flags = []) {
   const program = `${before}; const { Client } = await import("tidelock"); ${after}`;
-  const words = ["--no-warnings", "--input-type=module", "--eval", program];
-  return (await promisify(execFile)(process.execPath, words, { timeout: 60000 })).stdout.trim();
+  const words = [...flags, "--no-warnings", "--input-type=module", "--eval", program];
+  const inherited = Object.entries(process.env).filter(([name]) => !/_proxy$/i.test(name));
+  const options = { timeout: 60000, env: { ...Object.fromEntries(inherited), ...variables } };
+  return (await promisify(execFile)(process.execPath, words, options)).stdout.trim();
 }
 
 test("clients share a kept connection", async (t) => {
@@ -92,44 +94,107 @@ test("a kept connection does not keep the process alive", async (t) => {
   assert.doesNotMatch(output, /TCP|Timeout/);
 });
 
-test("a fetch that the program has changed is used", async (t) => {
+test("Node sends by node:http, and other runtimes by fetch", async (t) => {
   const { url } = await serve(t, tellAgent);
   const ask = `console.log(await new Client("${url}").query("a") === "tidelock");`;
-  const replace = "const real = fetch; globalThis.fetch = (to, init) => real(to, init);";
-  const dispatch = `await fetch("${url}"); const key = Symbol.for("undici.globalDispatcher.1");
-    globalThis[key] = new globalThis[key].constructor({ connect: { timeout: 1e5 } });`;
-  for (const [before, after, want] of [
-    [replace, ask, "false"],
-    ["", ask + replace + ask, "true\nfalse"],
-    ["globalThis.fetch = new Proxy(fetch, {})", ask, "false"],
-    [dispatch, ask, "false"],
-    [`await fetch("${url}")`, ask, "true"],
-    ["delete process.getBuiltinModule", ask, "true"], // as in Node 18
+  const as = (userAgent) => `Object.defineProperty(globalThis, "navigator", { value: { userAgent: "${userAgent}" } })`;
+  for (const [before, want] of [
+    ["globalThis.fetch = () => process.exit(1)", "true"],
+    ["delete process.getBuiltinModule", "true"], // as in Node 18
+    [as("Mozilla/5.0 (linux) jsdom/26.0.0"), "true"],
+    [as("Deno/2.1.0"), "false"],
+    [as("Bun/1.2.0"), "false"],
+    [as("Cloudflare-Workers"), "false"],
+    ["process.type = 'renderer'", "false"], // a page in Electron
   ]) {
-    assert.equal(await run(before, after), want, before + after);
+    assert.equal(await run(before, ask), want, before);
   }
 });
 
-test("the dispatchers of undici 8 are told from a program's own", async (t) => {
-  const { url } = await serve(t, tellAgent);
-  const ask = `console.log(await new Client("${url}").query("a") === "tidelock");`;
-  // As setGlobalDispatcher in lib/global.js of undici 8.
-  const before = `await fetch("${url}");
-    const [first, second] = [1, 2].map((n) => Symbol.for("undici.globalDispatcher." + n));
-    const plain = globalThis[second] || globalThis[first], Agent = plain.constructor;
-    const set = (agent) => {
-      globalThis[second] = agent;
-      globalThis[first] = new (class Dispatcher1Wrapper { dispatch(...all) { return agent.dispatch(...all); } })();
-    };
-    const dispatch = (...all) => plain.dispatch(...all);`;
-  for (const [agent, want] of [
-    ["plain", "true"],
-    ["new Agent({ connect: { timeout: 1e5 } })", "false"],
-    ["new (class ProxyAgent extends Agent {})()", "false"],
-    ["new Proxy(plain, { get: (to, key) => (key === 'dispatch' ? dispatch : to[key]) })", "false"], // compose
+test("a relative URL needs fetch", async () => {
+  const make = `new Client("/db", { fetch });
+    try { new Client("/db"); } catch (error) { console.log(error.message); }`;
+  assert.match(await run("globalThis.location = {}", make), /has the form http:/);
+});
+
+test("a node that wants a certificate is named with the next step", async () => {
+  const cause = Object.assign(new Error("alert"), { code: "ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED" });
+  const fetch = () => Promise.reject(new TypeError("fetch failed", { cause }));
+  await assert.rejects(new Client("https://127.0.0.1", { fetch }).query("a"), { message: /option fetch/ });
+});
+
+/** Starts a node, and a proxy that answers in its place and refuses tunnels. */
+async function serveWithProxy(t) {
+  const [node, proxy] = [await serve(t, (_, r) => answer(r, "node")), await serve(t, (_, r) => answer(r, "proxy"))];
+  proxy.on("connect", (_, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
+  const ask = (url = node.url) => `console.log(await new Client("${url}", { timeout: 0, attempt: 30 })
+    .call("a", [], { key: "k" }).catch(String));`;
+  return { node, proxy, ask };
+}
+
+const ON = { NODE_USE_ENV_PROXY: "1" };
+const takesProxy = process.allowedNodeEnvironmentFlags.has("--use-env-proxy"); // from 22.21 and 24.5 on
+
+test("the proxy of the environment is used if Node uses it", async (t) => {
+  const { proxy, ask } = await serveWithProxy(t);
+  const HTTP_PROXY = proxy.url;
+  const replace = "const { default: http } = await import('node:http'); http.globalAgent = new http.Agent()";
+  const used = takesProxy ? "proxy" : "node";
+  const ofFlag = [
+    ["", { HTTP_PROXY }, "proxy", ["--use-env-proxy"]],
+    ["", { ...ON, HTTP_PROXY }, "node", ["--no-use-env-proxy"]],
+    [replace, { NODE_OPTIONS: "--use-env-proxy", HTTP_PROXY }, "proxy"],
+  ];
+  for (const [before, variables, want, flags] of [
+    ["", { HTTP_PROXY }, "node"],
+    ["", { ...ON, HTTPS_PROXY: HTTP_PROXY }, "node"],
+    ["", { ...ON, HTTP_PROXY, NO_PROXY: "127.0.0.1" }, "node"],
+    ["", { ...ON, HTTP_PROXY }, used],
+    [replace, { ...ON, http_proxy: HTTP_PROXY }, used],
+    ...(takesProxy ? ofFlag : []),
   ]) {
-    assert.equal(await run(`${before} set(${agent})`, ask), want, agent);
+    assert.equal(await run(before, ask(), variables, flags), want, JSON.stringify([before, variables, flags]));
   }
+});
+
+test("https takes either proxy, and a refused tunnel leaves nothing unknown", async (t) => {
+  const { node, proxy, ask } = await serveWithProxy(t);
+  for (const name of ["HTTPS_PROXY", "HTTP_PROXY"]) {
+    const output = await run("", ask(node.url.replace("http:", "https:")), { ...ON, [name]: proxy.url });
+    assert.match(output, takesProxy ? /^Refused.*tunnel.*403/ : /^Refused.*wrong version/);
+  }
+  assert.equal(node.sockets.length, takesProxy ? 0 : 2);
+});
+
+test("a proxy that the program sets later is used until it is taken back", async (t) => {
+  const { node, proxy } = await serveWithProxy(t);
+  const [client, given, { Agent, globalAgent }] = [new Client(node.url), [], http];
+  const proxyEnv = { HTTP_PROXY: proxy.url };
+  t.after(() => Object.assign(http, { Agent, globalAgent }));
+  assert.equal(await client.query("a"), "node");
+  http.Agent = class extends Agent {
+    constructor(options) {
+      super(options);
+      given.push(options.proxyEnv?.http_proxy);
+    }
+  };
+  http.globalAgent = new Agent({ proxyEnv }); // as http.setGlobalProxyFromEnv does
+  assert.equal(await client.query("a"), takesProxy ? "proxy" : "node");
+  http.globalAgent = globalAgent;
+  assert.equal(await client.query("a"), "node");
+  assert.deepEqual(given, [proxy.url, undefined]);
+});
+
+test("a proxy that node:http would ignore is refused", async (t) => {
+  const { node, proxy, ask } = await serveWithProxy(t);
+  const socks = `(await import("node:http")).globalAgent.options.proxyEnv = { http_proxy: "socks5://a:secret@127.0.0.1" }`;
+  const old = `Object.defineProperty(process.versions, "node", { value: "24.4.1" })`;
+  for (const [before, variables] of [[socks, {}], [old, { ...ON, http_proxy: proxy.url }]]) {
+    const output = await run(before, ask().replace("timeout: 0", "timeout: 600"), variables);
+    assert.match(output, /^Refused.*cannot use the proxy in http_proxy; give the client the option \{ fetch \}$/);
+    assert.doesNotMatch(output, /secret/);
+  }
+  assert.equal(node.sockets.length, 0);
 });
 
 test("a response that ends before its request closes the connection", async (t) => {
@@ -154,7 +219,11 @@ test("text in place of TLS does not prove that a command is unsent", async (t) =
   await assert.rejects(call(url.replace("http:", "https:")), { name: "Refused", message: /wrong version/ });
   // Node's error if a proxy writes its answer into a connection that has carried the request.
   const cause = Object.assign(new Error("wrong version number"), { code: "ERR_SSL_WRONG_VERSION_NUMBER" });
-  t.mock.method(globalThis, "fetch", () => Promise.reject(new TypeError("fetch failed", { cause })));
+  const { request } = http;
+  t.mock.method(http, "request", (...all) => {
+    const begun = request(...all);
+    return begun.on("finish", () => begun.destroy(cause));
+  });
   await assert.rejects(call(url), { name: "Unknown", message: /wrong version/ });
 });
 

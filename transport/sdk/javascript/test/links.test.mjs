@@ -18,10 +18,10 @@ const refuse = (status, error, headers) =>
 const never = () => new Promise(() => undefined);
 
 /**
- * Replaces the global fetch by an uplink that its requests share evenly. link.serve may answer a
- * request that has arrived in place of the cluster.
+ * Returns an uplink that the requests of link.fetch share evenly. link.serve may answer a request
+ * that has arrived in place of the cluster.
  */
-function slowLink(t, rate = RATE) {
+function slowLink(rate = RATE) {
   const link = { cluster: new Cluster(), carried: 0, uploads: 0, serve: () => undefined };
   const carry = async ({ body = "", signal }) => {
     link.uploads++;
@@ -32,33 +32,33 @@ function slowLink(t, rate = RATE) {
     }
     link.uploads--;
   };
-  t.mock.method(globalThis, "fetch", (url, init) => new Promise((resolve, reject) => {
+  link.fetch = (url, init) => new Promise((resolve, reject) => {
     init.signal.addEventListener("abort", () => reject(init.signal.reason));
     carry(init).then(() => link.serve(url, init)).then((got) => got || link.cluster.fetch(url, init))
       .then(resolve, reject);
-  }));
+  });
   return link;
 }
 
-const clientOf = (link, options) => new Client(link.cluster.urls[0], options);
+const clientOf = (link, options) => new Client(link.cluster.urls[0], { fetch: link.fetch, ...options });
 
-test("an upload that outlasts several attempts is sent once", onMockClock(async (t) => {
-  const link = slowLink(t);
+test("an upload that outlasts several attempts is sent once", onMockClock(async () => {
+  const link = slowLink();
   await clientOf(link, { timeout: 60 }).call("put", [text(4e6)]);
   assert.ok(link.carried < 4.1e6, `${link.carried} bytes`);
 }));
 
-test("a node that answers sooner does not end an upload to another", onMockClock(async (t) => {
-  const link = slowLink(t);
-  const client = new Client(link.cluster.urls, { timeout: 60 });
+test("a node that answers sooner does not end an upload to another", onMockClock(async () => {
+  const link = slowLink();
+  const client = new Client(link.cluster.urls, { fetch: link.fetch, timeout: 60 });
   await client.call("put");
   link.serve = (url) => sleep(url.includes("node0") ? 1.2 : 0.4);
   await client.call("put", [text(2e6)]);
   assert.ok(link.carried < 2.1e6, `${link.carried} bytes`);
 }));
 
-test("a small call may wait behind an upload", onMockClock(async (t) => {
-  const link = slowLink(t);
+test("a small call may wait behind an upload", onMockClock(async () => {
+  const link = slowLink();
   const client = clientOf(link, { timeout: 60 });
   const upload = client.call("put", [text(2e6)]);
   let copies = 0;
@@ -68,8 +68,8 @@ test("a small call may wait behind an upload", onMockClock(async (t) => {
   assert.equal(copies, 1);
 }));
 
-test("a node that dies during an upload is left after an attempt", onMockClock(async (t) => {
-  const link = slowLink(t);
+test("a node that dies during an upload is left after an attempt", onMockClock(async () => {
+  const link = slowLink();
   link.serve = () => seconds() > 10 && never();
   await assert.rejects(clientOf(link, { timeout: 0, attempt: 5 }).query("get", [text(2e6)]));
   const times = [];
@@ -78,16 +78,16 @@ test("a node that dies during an upload is left after an attempt", onMockClock(a
   assert.ok(times.length === 2 && times[1] - times[0] < 7, `${times}`);
 }));
 
-test("a lost request is sent again, although its node answers others", onMockClock(async (t) => {
-  const link = slowLink(t);
+test("a lost request is sent again, although its node answers others", onMockClock(async () => {
+  const link = slowLink();
   let copies = 0;
   link.serve = (_, { body }) => body && ++copies === 1 && never();
   await clientOf(link).query("get", [text(1e4)]);
   assert.equal(copies, 2);
 }));
 
-test("a slow download is not ended", onMockClock(async (t) => {
-  const link = slowLink(t);
+test("a slow download is not ended", onMockClock(async () => {
+  const link = slowLink();
   const parts = ['{"call":0,"value":"', ...range(8).map(() => "x"), '"}\n'];
   const pull = async (controller) => {
     await sleep(4);
@@ -105,15 +105,15 @@ const LOADS = {
 };
 
 for (const [name, start] of Object.entries(LOADS)) {
-  test(`a bulk load of ${name} finishes with the default deadline`, onMockClock(async (t) => {
-    const link = slowLink(t);
+  test(`a bulk load of ${name} finishes with the default deadline`, onMockClock(async () => {
+    const link = slowLink();
     const client = clientOf(link);
     await Promise.all(range(60).map((i) => start(client, text(1e5), i)));
     assert.ok(link.carried < 6.1e6, `${link.carried} bytes`);
   }));
 
-  test(`a bulk load of ${name} outlasts many tokens`, onMockClock(async (t) => {
-    const link = slowLink(t);
+  test(`a bulk load of ${name} outlasts many tokens`, onMockClock(async () => {
+    const link = slowLink();
     const token = () => `tl.ann.${Math.floor(seconds() / 10)}`;
     const isExpired = (given) => seconds() > 10 * Number(given.split(".")[2]) + 14;
     link.serve = (_, { headers }) => isExpired(headers.Authorization || "") && refuse(401, "unauthenticated");
@@ -123,8 +123,8 @@ for (const [name, start] of Object.entries(LOADS)) {
   }));
 }
 
-test("an upload that outlasts every token ends after two", onMockClock(async (t) => {
-  const link = slowLink(t);
+test("an upload that outlasts every token ends after two", onMockClock(async () => {
+  const link = slowLink();
   const isExpired = (given) => seconds() > Number(given.split(".")[2]) + 6;
   link.serve = (_, { headers }) => isExpired(headers.Authorization || "") && refuse(401, "unauthenticated");
   const client = clientOf(link, { token: () => `tl.ann.${Math.floor(seconds())}`, timeout: 90 });
@@ -144,8 +144,8 @@ function ration(link, passes) {
   };
 }
 
-test("commands outlast the default timeout while a quota lets earlier ones pass", onMockClock(async (t) => {
-  const link = slowLink(t, Infinity);
+test("commands outlast the default timeout while a quota lets earlier ones pass", onMockClock(async () => {
+  const link = slowLink(Infinity);
   let passed = 0;
   ration(link, () => passed < 3 * seconds() && ++passed);
   const client = clientOf(link);
@@ -153,8 +153,8 @@ test("commands outlast the default timeout while a quota lets earlier ones pass"
   assert.ok(seconds() > 25);
 }));
 
-test("answers to later commands do not keep a declined one waiting", onMockClock(async (t) => {
-  const link = slowLink(t, Infinity);
+test("answers to later commands do not keep a declined one waiting", onMockClock(async () => {
+  const link = slowLink(Infinity);
   ration(link, (command) => command === "put");
   const client = clientOf(link);
   const ended = assert.rejects(client.call("stuck", [], { key: "k" }), { code: "busy" }).then(seconds);
@@ -163,13 +163,13 @@ test("answers to later commands do not keep a declined one waiting", onMockClock
   assert.ok(await ended < 30);
 }));
 
-test("a bulk load finishes on a link that is too slow for a full batch", onMockClock(async (t) => {
-  const client = clientOf(slowLink(t, 8000));
+test("a bulk load finishes on a link that is too slow for a full batch", onMockClock(async () => {
+  const client = clientOf(slowLink(8000));
   await Promise.all(range(400).map(() => client.call("put", [text(1000)])));
 }));
 
-test("a token function whose tokens are all rejected ends the call", onMockClock(async (t) => {
-  const link = slowLink(t);
+test("a token function whose tokens are all rejected ends the call", onMockClock(async () => {
+  const link = slowLink();
   let count = 0;
   for (const [delay, token] of [[0, () => `tl.ann.${++count}`], [2, () => (++count, "tl.ann.1")]]) {
     count = 0;
@@ -179,15 +179,15 @@ test("a token function whose tokens are all rejected ends the call", onMockClock
   }
 }));
 
-test("a call goes on soon after unavailable, and slowly if all nodes say so", onMockClock(async (t) => {
-  const link = slowLink(t);
+test("a call goes on soon after unavailable, and slowly if all nodes say so", onMockClock(async () => {
+  const link = slowLink();
   const unavailable = () => refuse(503, "unavailable", { "Retry-After": "1" });
   link.serve = (url) => !url.includes("node2") && unavailable();
-  await new Client(link.cluster.urls, { timeout: 0.9 }).query("get");
+  await new Client(link.cluster.urls, { fetch: link.fetch, timeout: 0.9 }).query("get");
   for (const urls of [link.cluster.urls, link.cluster.urls[0]]) {
     let requests = 0;
     link.serve = () => (requests++, unavailable());
-    await assert.rejects(new Client(urls).query("get"), { code: "unavailable" });
+    await assert.rejects(new Client(urls, { fetch: link.fetch }).query("get"), { code: "unavailable" });
     assert.ok(requests < 23, `${requests} requests`);
   }
 }));

@@ -80,21 +80,25 @@ test("queued commands keep their order through a short outage", onMockClock(asyn
 
 test("a request that overtakes another costs a bulk load one more round trip", onMockClock(async () => {
   const [cluster, applied] = [new Cluster(), []];
-  let batches = 0;
+  let [batches, early] = [0, 0];
   const fetch = async (url, init) => {
-    if (!url.endsWith("/batch")) return cluster.fetch(url, init);
-    await sleep(++batches === 2 ? 2.5 : 2);
+    if (!url.endsWith("/batch") || init.body.includes('"query"')) return cluster.fetch(url, init);
+    await sleep(++batches === 2 ? 0.5 : 0.4);
     const [{ after }, ...calls] = init.body.split("\n").map((line) => JSON.parse(line));
     const isEarly = after > applied.length;
-    if (!isEarly) applied.push(...calls.map((call) => call.args[0]));
+    if (isEarly) early++;
+    else applied.push(...calls.map((call) => call.args[0]));
     const answer = isEarly ? { error: "session_window", status: 409, outcome: "declined" } : { value: 1 };
     const lines = calls.map((_, call) => `${JSON.stringify({ call, ...answer })}\n`);
     return new Response(lines.join(""), { headers: { "Content-Type": "application/x-ndjson" } });
   };
   const client = new Client(cluster.urls[0], { fetch, token: () => sleep(12).then(() => "tl.ann.1") });
+  await Promise.all(range(48).map(() => client.query("get", [LARGE]))); // opens the send window
+  const began = seconds();
   const { codes, time } = await endsOf(range(12).map((i) => client.call("put", [i, LARGE])));
   assert.deepEqual([codes, applied], [["ok"], range(12)]);
-  assert.ok(time < 12 + 6, `${time} s`); // and no further token
+  assert.ok(early > 0);
+  assert.ok(time - began < 12 + 2, `${time - began} s`); // and no further token
 }));
 
 /** Returns a client of a node that answers one call a second, and times out after four of a batch. */

@@ -35,8 +35,6 @@ export declare class Host {
     doubt(): void;
     /** Begins a lookup in the background, if one is due. */
     refresh(): void;
-    /** Is doubt and refresh for a name that fetch resolves: no request waits for its first lookup. */
-    recheck(): void;
     /** Returns the lookup that runs, or begins one. */
     resolve(): Promise<void>;
     private run;

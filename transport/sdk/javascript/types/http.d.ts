@@ -5,7 +5,7 @@ export interface Outgoing {
     path: string;
     body?: string;
     headers: Record<string, string>;
-    /** Where it connects, if the URL has a name. */
+    /** Where node:http connects, if the URL has a name. */
     address?: Address;
     /** Is asked after the lookup of that address. If it says no, the request fails unsent. */
     mayConnect?: () => boolean;

@@ -43,7 +43,7 @@ export declare class Node {
     wrongAt: number;
     /** When its address has last failed to take a connection. */
     unreachedAt: number;
-    /** The last failure to set up TLS with it. */
+    /** The last failure to set up TLS or a proxy for it. */
     mistake: {
         readonly message: string;
         readonly time: number;
@@ -76,8 +76,6 @@ export declare class Node {
     get isShared(): boolean;
     /** Whether a request may state a machine's history. A proxy may allow a page no such header. */
     get takesHistory(): boolean;
-    /** Whether its requests are known to use the network. The option fetch may do anything. */
-    get isOnLink(): boolean;
     /** Returns the URL of a machine's path, and the address, for a message. */
     describe(path: string): string;
     /** Whether the streams of a request may have their own tokens. A proxy may object. */
@@ -111,8 +109,7 @@ export declare class Node {
  * answer is down for all machines; an error that it reports moves only that machine.
  *
  * Each address of a name is a node. Until its first lookup, a URL has one node, which then takes
- * the first address. A URL that fetch resolves stays one node until that fails. On Node, its
- * addresses are then further nodes.
+ * the first address. A URL that fetch resolves stays one node.
  */
 export declare class Nodes {
     private readonly fetcher;
@@ -139,16 +136,14 @@ export declare class Nodes {
     explain(problem: Problem, since: number): Problem;
     /** Moves a machine to another node, unless another failure has already done so. */
     leave(node: Node, machine: Machine, problem: Problem, isOfLocalRead?: boolean): void;
-    /** Lets the addresses of a name stand in for the node that fetch has chosen. */
-    private spread;
     private advance;
     /** Follows the lookups. The requests under way at an address that is gone go on. */
     private update;
     private setAddresses;
     private readonly newSearch;
 }
-/** Returns the URL of a node with /v1. On a page, url may be relative. */
-export declare function baseUrl(given: unknown): string;
+/** Returns the URL of a node with /v1. On a page, fetch takes a relative url. */
+export declare function baseUrl(given: unknown, fetcher: ClientOptions["fetch"]): string;
 /** Returns the name of a function or a machine as a part of a path. */
 export declare const segment: (name: string) => string;
 export declare function checkedName(name: string): string;

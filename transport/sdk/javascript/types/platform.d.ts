@@ -1,4 +1,12 @@
+/** The code of the error for a proxy that node:http cannot use. Node has the same. */
+export declare const BAD_PROXY = "ERR_PROXY_INVALID_CONFIG";
+/** It is Node, or a runtime that imitates Node. */
 export declare const isNode: boolean;
+/**
+ * Deno, Bun and edge runtimes name themselves as the user agent. Node 18 and 20 have none, and
+ * jsdom sets that of a browser. A page in Electron has the network of its browser.
+ */
+export declare const isNodeItself: boolean;
 /**
  * A page has one user and six connections to a node. A server may have many of both, and one that
  * renders pages may have a document too.
@@ -27,7 +35,7 @@ export declare function randomId(): string;
 export declare const isUnreached: (error: unknown) => boolean;
 /** Reports whether a request has failed on a connection that had been idle for long. */
 export declare const wasIdle: (error: unknown) => boolean;
-/** Reports whether an error of fetch proves that no request has left. Browsers do not tell. */
+/** Reports whether an error proves that no request has left. Browsers do not tell. */
 export declare function isUnsent(error: unknown): boolean;
 /** Resolves after some seconds, or as soon as a signal is aborted. */
 export declare function sleep(seconds: number, signals: (AbortSignal | undefined)[]): Promise<void>;
@@ -36,10 +44,10 @@ export declare function sleep(seconds: number, signals: (AbortSignal | undefined
  * a signal, because Node warns of a leak from the eleventh on.
  */
 export declare function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void;
-/** Reports whether an error says that a certificate is not of an authority that Node trusts. */
-export declare function isOfOtherAuthority(cause: unknown): boolean;
+/** Returns the next step after an error of TLS, as the end of a message. */
+export declare function remedyFor(cause: unknown): string;
 /**
- * Reports whether an error says that TLS cannot be set up: one side does not accept the other's
- * certificate, or the port is not for TLS. Browsers do not tell.
+ * Reports whether an error says that no connection can be set up: one side does not accept the
+ * other's certificate, the port is not for TLS, or the proxy is unusable. Browsers do not tell.
  */
-export declare function isHandshakeFault(error: unknown): boolean;
+export declare function isSetupFault(error: unknown): boolean;
