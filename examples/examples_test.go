@@ -1,3 +1,6 @@
+// These tests run the tests, workloads and transcripts of the example machines, and build the
+// example plugins as separate projects. README.md lists the examples.
+
 package examples
 
 import (

@@ -41,6 +41,11 @@ var badSources = []struct {
 	{15, "mark", "", "package x\n// TO" + "DO: more\n", 1, "2: TO" + "DO"},
 	{15, "in a test", "core/x/x_test.go", "package x\nvar a = 1 // FIX" + "ME\n", 1, "2: FIX" + "ME"},
 
+	{16, "error", "", "package x\nvar a = strings.Contains(err.Error(), `b`)", 1, "2: strings.Cont"},
+	{16, "failure", "", "package x\nvar a = strings.HasPrefix(f.Message, `b`)", 1, "2: strings.HasP"},
+	{16, "input", "", "package x\nvar a = strings.HasPrefix(line, `b`)", 0, ""},
+	{16, "texts", "core/x/texts.go", "package x\nvar a = strings.Contains(f.Message, `b`)", 0, ""},
+
 	{17, "either", "", nilError("err != nil || a != b"), 1, "3: err may be nil"},
 	{17, "case", "", "package x\nfunc f() error {\nswitch {\ncase a, err != nil:\n" +
 		"return fmt.Errorf(\"%w\", err)\n}}", 1, "5: err may be nil"},

@@ -54,6 +54,7 @@ var Rules = []Rule{
 	{8, "every package has a package comment, touching package", checkPackageComment},
 	{9, "every exported name has a comment that begins with the name", checkExported},
 	{15, "no to-do marks", checkMarks},
+	{16, "no code decides by the wording of a message", checkWording},
 	{17, "an error that may be nil is not wrapped", checkWrapped},
 	{22, "a file has at most 600 lines, a function at most 70", checkLengths},
 	{23, "a line has at most 100 columns", checkColumns},
