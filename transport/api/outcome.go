@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -142,7 +143,7 @@ func BodyAs(name string, err error) Body {
 	var elsewhere *core.NotLeaderError
 	switch {
 	case errors.As(err, &failure):
-		b.Message = messageOf(failure)
+		b.Message = reserved.Shown(failure)
 	case errors.Is(err, core.ErrUnknownOutcome):
 		b.Outcome = "unknown"
 	case b.Error == "not_leader" && errors.As(err, &elsewhere) && elsewhere.Leader != 0:

@@ -101,7 +101,7 @@ func Waits(f *core.Failure) (limitMS int64, ok bool) {
 	if f.Code != reserved.Wait {
 		return 0, false
 	}
-	limitMS, _ = parseCondition(f.Message)
+	limitMS, _ = reserved.ParseCondition(f.Message)
 	return limitMS, true
 }
 
@@ -318,7 +318,7 @@ func (w *waiter) polled(reply core.Reply, err error) (core.Reply, bool, error) {
 
 // note records the condition of a wait, as of an index.
 func (w *waiter) note(condition string, index core.Index) {
-	w.ms, w.marks = parseCondition(condition)
+	w.ms, w.marks = reserved.ParseCondition(condition)
 	w.since = index
 }
 

@@ -12,14 +12,14 @@ var searches = []string{
 	"strings.Cut", "strings.CutPrefix", "strings.CutSuffix",
 }
 
-// readsMessages are the trees that may search any message: those that test the wording, the frozen
-// ones, and the commands on scripts.
-var readsMessages = append([]string{"cli/internal/lab", "cli/internal/cmd/script"}, frozen...)
+// readsMessages are the trees that may search any message: those that test the wording, and the
+// commands on scripts.
+var readsMessages = []string{"cli/internal/lab", "cli/internal/cmd/script"}
 
 // checkWording is rule 16. It finds a search in err.Error() or in a field Message. The files
 // texts.go match the texts that have no code.
 func checkWording(p *Package, report Report) {
-	if withinAny(p.Path, readsMessages) {
+	if withinAny(p.Path, readsMessages) || withinAny(p.Path, frozen) {
 		return
 	}
 	p.inspect(false, func(n ast.Node) {

@@ -2,6 +2,8 @@ package reserved
 
 import (
 	"errors"
+	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -102,6 +104,42 @@ var lineNumbers = quote.Pattern(
 func EqualButForLines(a, b string) bool {
 	const rest = "$1$2"
 	return a == b || lineNumbers().ReplaceAllString(a, rest) == lineNumbers().ReplaceAllString(b, rest)
+}
+
+// rewordings replace unclear messages of the Lua machine where they are shown. The machine cannot
+// change them, because sessions store its failures, and all nodes must store the same.
+var rewordings = []struct {
+	code   string
+	stored func() *regexp.Regexp
+	shown  string
+}{
+	{"version", quote.Pattern(`: version (\d+), want one above (\d+), which runs`),
+		" has version $1, but the cluster runs version $2; a push needs a higher version"},
+	{"version", quote.Pattern(` runs in version (\d+) of the language, want one above`),
+		" already runs in version $1 of the language; an upgrade needs a higher version"},
+}
+
+// Shown returns the message of a failure as users read it.
+func Shown(f *core.Failure) string {
+	message := f.Message
+	for _, r := range rewordings {
+		if r.code == f.Code {
+			message = r.stored().ReplaceAllString(message, r.shown)
+		}
+	}
+	return message
+}
+
+// ParseCondition reads what a command waits for, from the message of the failure Wait.
+func ParseCondition(text string) (limitMS int64, marks string) {
+	ms, marks, _ := strings.Cut(text, " ")
+	limitMS, _ = strconv.ParseInt(ms, 10, 64)
+	return limitMS, marks
+}
+
+// IsWithdrawal reports whether a failure, which may be nil, is what a machine answers to Withdraw.
+func IsWithdrawal(f *core.Failure) bool {
+	return f != nil && f.Code == "unknown_command" && strings.Contains(f.Message, Withdraw)
 }
 
 // These begin the stored reason of an outside call that is held.

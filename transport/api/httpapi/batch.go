@@ -337,7 +337,7 @@ func (x *exchange) withdraw(l *line, refusal result) result {
 		withHeader(x.form.header, []byte(reserved.Withdrawal)))
 	r := resultOf(reply, err)
 	switch {
-	case r.isRecorded(l) && isWithdrawal(err):
+	case r.isRecorded(l) && reserved.IsWithdrawal(failureOf(err)):
 		refusal.index, refusal.isWithdrawn = r.index, true
 	case err == nil || r.isRecorded(l) || outcomeOf(err).Carried == api.Yes || r.isEarly(l):
 		return r

@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/session"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -120,7 +121,7 @@ func (r *result) appendFailure(dst []byte, l *line) []byte {
 			if unapplied := session.UnappliedFor(f); unapplied > 0 {
 				dst = appendNumber(dst, "unapplied_ms", uint64(unapplied.Milliseconds()))
 			}
-		case isWithdrawal(f):
+		case reserved.IsWithdrawal(f):
 			err = &core.Failure{Code: "withdrawn", Message: "the command was withdrawn, and will never " +
 				"be applied; to run it, send it as a new call"}
 		case l.mayWait:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
@@ -84,3 +85,10 @@ func ProblemCode(p core.LoggedProblem) string {
 	}
 	return p.Code
 }
+
+var packageNames = quote.Pattern(
+	`^((api|client|core|directory|engine|raft|scripting|server|session): )+`)
+
+// WithoutPackage returns a message without the names of packages at its beginning, for a person. A
+// node sends the cause of a refusal only as text, so there is no sentinel to compare it with.
+func WithoutPackage(message string) string { return packageNames().ReplaceAllString(message, "") }

@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -66,8 +67,7 @@ func describe(err error, c Context) (what, step string) {
 	}
 	for _, sentinel := range sentinels {
 		if errors.Is(err, sentinel) {
-			_, words, _ := strings.Cut(sentinel.Error(), ": ")
-			what = retell(what, sentinel, words)
+			what = retell(what, sentinel, wire.WithoutPackage(sentinel.Error()))
 		}
 	}
 	return what, step
@@ -90,7 +90,7 @@ var sentinels = []error{
 func describeFailure(err error, f *core.Failure, c Context) string {
 	message := exit.BodyOf(err).Message
 	if !c.IsOfScript {
-		message = withoutPackage(message)
+		message = wire.WithoutPackage(message)
 	}
 	message = cmp.Or(message, "the request was refused")
 	return fmt.Sprintf("%s (%s)", retell(err.Error(), f, message), f.Code)
