@@ -19,13 +19,13 @@ import (
 
 // layers are everything between an API and the node. A request passes them in this order:
 //
-//	route.Host           gives it the group of its machine
+//	dispatch.Host        gives it the group of its machine
 //	Monitor.Measure      counts and traces it, if there is a monitor
 //	Router.ForClients    tells a client not to wait, if the node is cut off
 //	discoveryGate        refuses it while a new cluster has fewer than three voters
 //	guard.Guard          checks its user and quota
 //	Enabler.Gate         delays a command of which the leader has not learned yet
-//	route.Router         answers it if it is about the directory; else passes it on by its group, to
+//	dispatch.Router      answers it if it is about the directory; else passes it on by its group, to
 //	  relay.Relay          a replica on another node, or to the local replica's
 //	  dispatcher           which passes it on by its kind, to one of
 //	    requests.Logs        a page of the log

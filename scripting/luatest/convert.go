@@ -7,6 +7,7 @@ import (
 	"path"
 
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -33,23 +34,36 @@ func (r *Reach) tryRows(m *scripting.Machine, src scripting.Source, language uin
 		if err != nil {
 			return err
 		}
-		page, err := queryAs[map[string]any](m, data)
+		page, err := queryAs[trialPage](m, data)
 		if err != nil {
 			return err
 		}
-		cursor, more = page["next"].(string)
+		if more = page.Next != nil; more {
+			cursor = *page.Next
+		}
 	}
 	if sha256.Sum256(src.Text) != r.hash {
 		return nil
 	}
 	data, _ := scripting.EncodeCall(reserved.Collections) // it has no arguments
-	collections, err := queryAs[[]any](m, data)
+	collections, err := queryAs[[]collectionSize](m, data)
 	for _, c := range collections {
-		if c, _ := c.(map[string]any); fmt.Sprint(c["rows"]) != "0" {
-			r.note(fmt.Sprint("convert.", c["name"]))
+		if c.Rows > 0 {
+			r.note("convert." + c.Name)
 		}
 	}
 	return err
+}
+
+// trialPage is a part of the answer to the query of scripting.EncodeTrial.
+type trialPage struct {
+	Next *string `msgpack:"next"` // the cursor; nil after the last page
+}
+
+// collectionSize is a part of an element of the answer to reserved.Collections.
+type collectionSize struct {
+	Name string `msgpack:"name"`
+	Rows int64  `msgpack:"rows"`
 }
 
 // queryAs returns the decoded answer to a reserved query, or its failure.
@@ -58,9 +72,7 @@ func queryAs[T any](m *scripting.Machine, query []byte) (answer T, _ error) {
 	if result.Failure != nil {
 		return answer, result.Failure
 	}
-	decoded, err := scripting.DecodeValue(result.Value)
-	answer, _ = decoded.(T)
-	return answer, err
+	return govalue.Decode[T](result.Value)
 }
 
 // preparePush tries the conversions of a script on all rows, and returns the command that pushes

@@ -14,6 +14,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -22,8 +23,8 @@ import (
 var (
 	errNUL = errors.New("the text has a NUL character, as in a binary file or in UTF-16 without a " +
 		"byte-order mark; save it as UTF-8")
-	errCharacter = errors.New("a character is cut off, or is not valid in the encoding of the " +
-		"text; save it as UTF-8")
+	errCharacter = errors.New("a character is cut off, is not valid in the encoding of the text, " +
+		"or is U+FFFD; save the text as UTF-8")
 )
 
 // Decode returns a text without its byte-order mark, and converts it to UTF-8 if the mark is that
@@ -32,7 +33,7 @@ var (
 func Decode(text []byte) ([]byte, error) { return io.ReadAll(NewReader(bytes.NewReader(text))) }
 
 // NewReader returns a reader that does what Decode does. Its first Read waits until three bytes
-// have arrived; later ones return what is available.
+// or a line have arrived; later ones return what is available.
 func NewReader(r io.Reader) io.Reader { return newReader(r, transform.Nop) }
 
 func newReader(r io.Reader, unmarked transform.Transformer) io.Reader {
@@ -45,7 +46,8 @@ type strict struct{ transform.Transformer }
 
 // Transform implements transform.Transformer.
 func (s strict) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
-	nDst, nSrc, err = s.Transformer.Transform(dst, src, atEOF)
+	isShortLine := len(src) == 2 && src[0] < utf8.RuneSelf && src[1] == '\n' // and so not a mark
+	nDst, nSrc, err = s.Transformer.Transform(dst, src, atEOF || isShortLine)
 	isConverted := !bytes.HasSuffix(src[:nSrc], dst[:nDst]) // in UTF-8, U+FFFD is data
 	if i := bytes.Index(dst[:nDst], []byte("\ufffd")); i >= 0 && isConverted {
 		nDst, err = i, errCharacter

@@ -117,7 +117,7 @@ func TestLinesEndBetweenReads(t *testing.T) {
 func TestLinesDoNotWait(t *testing.T) {
 	r, w := io.Pipe()
 	lines := plain.Lines(r, 100)
-	for _, line := range []string{"[1]", "[2]"} {
+	for _, line := range []string{"a", "[2]"} {
 		go func() { _, _ = io.WriteString(w, line+"\n") }() // ends when the line is read
 		if !lines.Scan() || lines.Text() != line {
 			t.Fatalf("got %q, %v, want %q", lines.Text(), lines.Err(), line)

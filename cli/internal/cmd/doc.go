@@ -2,8 +2,12 @@
 // of its group: machine restore is machine/restore.go, and cluster why is cluster/why.
 //
 // To add a command, write a package here with Options, New and run; kv/put is a short example. Then
-// add its New to a list: in client/client.go if it sends requests to a running cluster, in its
-// group's New if it is a subcommand, and otherwise in commandWith of cli/cli.go.
+// add its New to one of these lists, and run go generate ./cli to update the manual:
+//
+//   - a subcommand: the New of its group
+//   - a command that calls a running cluster: client/client.go, under a heading that cli/cli.go
+//     also shows at the top level
+//   - any other: commandWith in cli/cli.go
 //
 // These folders do not have the name of their command:
 //

@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Migrates reports whether migrate runs when s replaces the script other.
@@ -209,7 +210,7 @@ func InvariantOf(s *script.Script, v *state.View) *core.Failure {
 func OutcomeOf(f *core.Failure) string {
 	switch {
 	case f == nil:
-		return "holds"
+		return names.InvariantHolds
 	case f.Code == script.Limit:
 		return "is not checked: " + f.Message
 	}

@@ -14,6 +14,9 @@ import (
 // speaks against the change. If the invariant has ended, outcome is "holds" or begins with "fails".
 const Invariant = "@invariant"
 
+// InvariantHolds is the outcome of an invariant that holds.
+const InvariantHolds = "holds"
+
 // The verdicts of Invariant.
 const (
 	InvariantBreaks    = "breaks"

@@ -1,5 +1,5 @@
-// Package cluster is the group of commands that administer a cluster. Each command has a package of
-// its own.
+// Package cluster is the group of commands that administer a cluster. They are in the folders below
+// it.
 package cluster
 
 import (

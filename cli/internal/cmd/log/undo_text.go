@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core/quote"
 	rerun "github.com/tidelock-raft/tidelock/scripting/replay"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // The text of a plan lists so many functions and users, and so many changed rows. JSON has all.
@@ -159,7 +160,7 @@ func (p *undone) Text(w io.Writer) error {
 	for _, v := range p.Values {
 		quote.Fprintf(&b, "state.value %s has gone back from %s to %s\n", v.Name, v.Now, v.Back)
 	}
-	if p.Invariant != "" && p.Invariant != "holds" {
+	if p.Invariant != "" && p.Invariant != reserved.InvariantHolds {
 		quote.Fprintf(&b, "warning: the invariant %s\n", p.Invariant)
 	}
 	p.run.printNotUndone(&b, p.Plan)

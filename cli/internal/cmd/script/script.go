@@ -1,5 +1,5 @@
 // Package script implements the commands that show and change the script of a cluster: show, check,
-// push, rollback, cancel, upgrade, suspects, stats, logs.
+// push, rollback, cancel, upgrade, suspects, stats, logs, eval.
 package script
 
 import (

@@ -1,4 +1,5 @@
-// Package status is the command that prints the status of every node of a cluster.
+// Package status is tidelock status, which prints what each node reports of itself. For the health
+// of the cluster, see cluster/status.
 package status
 
 import (

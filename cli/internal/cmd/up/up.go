@@ -1,5 +1,5 @@
-// Package up is the command that runs a cluster and a gateway on this machine, each node in a
-// process of its own.
+// Package up has the command up, which runs a cluster and a gateway on this host, each node in a
+// process of its own. It also has down, and the subcommands status, start, stop and logs.
 //
 // Read next: cli/internal/process/supervisor.
 package up

@@ -2,6 +2,7 @@ package args
 
 import (
 	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -56,10 +57,10 @@ func decimal(numbers ...string) (string, error) {
 	return strings.Join(numbers, ","), nil
 }
 
-// unsigned is decimal for a number without a sign. --id and --target also take the name that JSON
-// has for a node, such as node2.
+// unsigned is decimal for a number without a sign. A flag whose value is an ID also takes the name
+// that JSON has for a node, such as node2.
 func unsigned(f *cli.Uint64Flag, text string) (string, error) {
-	if id, err := Node(text); err == nil && (f.Name == "id" || f.Name == "target") {
+	if id, err := Node(text); err == nil && strings.Contains(f.Usage, "`ID`") {
 		return strconv.FormatUint(uint64(id), 10), nil
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
@@ -95,30 +96,43 @@ func Address(text string) string {
 	return text
 }
 
-// environment checks the environment variables of the command. The library then reads them, except
-// for those whose values it would refuse, such as node2. environment returns flags for these.
+// environment returns flags for the environment variables whose values the library would refuse, or
+// parse differently. A line end is no part of a value: a file of variables that was saved on Windows
+// leaves one, and so does a secret of Kubernetes that echo has written.
 func (s *sorter) environment(lookup func(string) (string, bool)) (words []string, err error) {
 	for _, f := range s.command.Flags {
 		variable, text, found := variableOf(f, lookup)
-		switch {
-		case !found:
+		if !found {
 			continue
-		case s.isGiven(f): // the library parses the variable all the same
-		case text == "" && f.Names()[0] == OnMachine: // as from a variable of the shell that is not set
-			return nil, exit.Usagef("%s is empty; unset it, or name a machine, such as default", variable)
-		case strings.TrimRight(text, "\r\n") != text:
-			return nil, exit.Usagef("%s ends with a line break, got %q; if it comes from a file, save "+
-				"that with Unix line ends", variable, text)
 		}
-		value, err := Value(f, variable, text)
-		if err != nil && text != "" {
+		if s.isGiven(f) {
+			ignoreVariables(f)
+			continue
+		}
+		value := strings.TrimRight(text, "\r\n")
+		if value == "" && f.Names()[0] == OnMachine { // as from a variable of the shell that is not set
+			return nil, exit.Usagef("%s is empty; unset it, or name a machine, such as default", variable)
+		}
+		if text == "" {
+			continue
+		}
+		if value, err = Value(f, variable, value); err != nil {
 			return nil, err
 		}
-		if id, ok := f.(*cli.Uint64Flag); ok && err == nil && value != text {
-			id.EnvVars, words = nil, append(words, "--"+id.Name+"="+value)
+		if value != text {
+			words = append(words, "--"+f.Names()[0]+"="+value)
+			ignoreVariables(f)
 		}
 	}
 	return words, nil
+}
+
+// ignoreVariables stops the library from parsing the variables of a flag. It would refuse a bad one
+// even if the flag is given. Text cannot be bad, and package connect knows a flag by its variable.
+func ignoreVariables(f cli.Flag) {
+	if _, isText := f.(*cli.StringFlag); !isText {
+		reflect.ValueOf(f).Elem().FieldByName("EnvVars").SetZero()
+	}
 }
 
 // variableOf returns the first environment variable of a flag that is set, and its value.

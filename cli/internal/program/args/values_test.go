@@ -2,6 +2,7 @@ package args
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,7 +14,7 @@ import (
 func TestValuesAreReadOneWayOrRefused(t *testing.T) {
 	flags := map[string]cli.Flag{
 		"time": &cli.DurationFlag{}, "int": &cli.IntFlag{}, "index": &cli.Uint64Flag{},
-		"id": &cli.Uint64Flag{Name: "id"}, "switch": &cli.BoolFlag{},
+		"id": &cli.Uint64Flag{Usage: "`ID`"}, "switch": &cli.BoolFlag{},
 		"text": &cli.StringFlag{}, "ints": &cli.IntSliceFlag{}, "float": &cli.Float64Flag{},
 	}
 	for _, c := range []struct{ flag, text, want string }{
@@ -73,12 +74,13 @@ func TestEnvironmentReadsAsTheCommandLine(t *testing.T) {
 		{"get x", "1s", "1", "p get -- x"},
 		{"get x", "", "node2", "p get --target=2 -- x"},
 		{"get x --timeout 2s", "1s", "", "p get --timeout=2s -- x"},
+		{"get x", "1s\r", "", "p get --timeout=1s -- x"},
 		{"get x", "1 sec", "", `T must be a duration such as 500ms or 10s, got "1 sec"`},
 		{"get x", "10", "", `T must be a duration such as 500ms or 10s, got "10"`},
 	} {
 		root := &cli.Command{Subcommands: []*cli.Command{{Name: "get", Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "timeout", EnvVars: []string{"T"}},
-			&cli.Uint64Flag{Name: "target", EnvVars: []string{"N"}},
+			&cli.Uint64Flag{Name: "target", Usage: "`ID` of a node", EnvVars: []string{"N"}},
 		}}}}
 		typed, line, err := Read(root, strings.Fields("p "+c.words), func(name string) (string, bool) {
 			return map[string]string{"T": c.time, "N": c.target}[name], true
@@ -94,11 +96,12 @@ func TestEnvironmentReadsAsTheCommandLine(t *testing.T) {
 	}
 }
 
-func TestVariableWithALineEndIsRefused(t *testing.T) {
-	root := &cli.Command{Flags: []cli.Flag{&cli.StringFlag{Name: "data", EnvVars: []string{"D"}}}}
-	_, _, err := Read(root, []string{"p"}, func(string) (string, bool) { return "a b\r", true })
-	const want = `D ends with a line break, got "a b\r"`
-	if !errors.Is(err, exit.ErrUsage) || !strings.HasPrefix(err.Error(), want) {
-		t.Errorf("got %v, want %s", err, want)
+func TestLineEndIsNoPartOfAVariable(t *testing.T) {
+	for _, end := range []string{"\r", "\n", "\r\n"} {
+		root := &cli.Command{Flags: []cli.Flag{&cli.StringFlag{Name: "data", EnvVars: []string{"D"}}}}
+		_, line, err := Read(root, []string{"p"}, func(string) (string, bool) { return "a b" + end, true })
+		if err != nil || !slices.Contains(line, "--data=a b") {
+			t.Errorf("%q: got %q, %v, want --data=a b", end, line, err)
+		}
 	}
 }

@@ -48,7 +48,8 @@ func (v *recovery) plan() error {
 	}
 	v.after = before.Succeeded(members)
 	v.After = membersText(v.after)
-	v.Commands = v.commands()
+	v.Steps = v.commands("tidelock node", "tidelock")
+	v.Commands = v.commands("raft-node", "raft-client")
 	if v.best.Dir == "" { // only that host knows the disk of the voter, and writes the members
 		return nil
 	}
@@ -155,8 +156,8 @@ func (v *recovery) cluster() string {
 	return defaults.Cluster
 }
 
-// commands returns the next commands, in order.
-func (v *recovery) commands() []string {
+// commands returns the next commands, in order. node runs a node, and client a client command.
+func (v *recovery) commands(node, client string) []string {
 	var held, list []string
 	var ids []string
 	destroyed := ""
@@ -177,18 +178,18 @@ func (v *recovery) commands() []string {
 				v.Recovery.Confirm, destroyed))
 		}
 	}
-	list = append(list, v.starts()...)
+	list = append(list, v.starts(node, client)...)
 	if slices.ContainsFunc(v.Recovery.Survivors, func(s Survivor) bool { return s.Machines != nil }) {
-		list = append(list, "tidelock cluster recover --on-machine '*' --plan, for the "+
+		list = append(list, client+" cluster recover --on-machine '*' --plan, for the "+
 			"machines that have lost their majority")
 	}
-	return append(list, "tidelock cluster status")
+	return append(list, client+" cluster status")
 }
 
 // starts returns the steps that start the survivors and replace the lost nodes. A directory that
 // is not in the data path of a node with discovery may have been moved, so it gets the steps
 // with and without --discover.
-func (v *recovery) starts() (list []string) {
+func (v *recovery) starts(node, client string) (list []string) {
 	const withDiscovery = "take the lost hosts out of the DNS name, and start the survivors with " +
 		"their usual command; empty nodes then join by themselves"
 	if slices.ContainsFunc(v.Recovery.Survivors, Survivor.isInDataPath) {
@@ -199,16 +200,15 @@ func (v *recovery) starts() (list []string) {
 	if v.cluster() != defaults.Cluster {
 		name = " --cluster " + quote.Shell(v.cluster())
 	}
-	list = append(list, fmt.Sprintf("tidelock node --id %d%s, as it was started before", v.Start,
-		name))
+	list = append(list, fmt.Sprintf("%s --id %d%s, as it was started before", node, v.Start, name))
 	for _, s := range v.Recovery.Survivors {
 		if s.Node != v.Start {
-			list = append(list, fmt.Sprintf("tidelock node --id %d%s --join %s in place of --peers, "+
-				"otherwise as before", s.Node, name, quote.Shell(fmt.Sprintf("%d=%s", v.Start, start.Addr))))
+			list = append(list, fmt.Sprintf("%s --id %d%s --join %s in place of --peers, otherwise as "+
+				"before", node, s.Node, name, quote.Shell(fmt.Sprintf("%d=%s", v.Start, start.Addr))))
 		}
 	}
 	for range v.Lost {
-		list = append(list, "tidelock cluster add ID HOST:PORT, with an id that was never used")
+		list = append(list, client+" cluster add ID HOST:PORT, with an id that was never used")
 	}
 	return append(list, "with --discover, in place of the lines with --id and cluster add: "+
 		withDiscovery)

@@ -36,7 +36,8 @@ type Recovery struct {
 	Before    string        `json:"before"`    // the members before the recovery
 	After     string        `json:"after"`     // the members after it
 	Confirm   string        `json:"confirm"`   // changes with the logs of the survivors
-	Commands  []string      `json:"commands"`  // the commands for the operator to run next
+	Commands  []string      `json:"commands"`  // Steps with the names of the links
+	Steps     []string      `json:"-"`         // the commands for the operator to run next
 
 	// Missing has the named machines of which no directory on this host has a replica, and
 	// MissingError says why they are unknown. Only a plan has them.

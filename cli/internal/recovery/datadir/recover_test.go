@@ -83,6 +83,10 @@ func TestNewestSurvivorGoesOnAndOthersJoin(t *testing.T) {
 		plan.Confirm + " --destroyed 2,4,5"; done.Commands[0] != want {
 		t.Errorf("got %s\nwant %s", done.Commands[0], want)
 	}
+	if !strings.HasPrefix(done.Commands[1], "raft-node --id") ||
+		!strings.HasPrefix(done.Steps[1], "tidelock node --id") {
+		t.Errorf("got %q for programs and %q for people", done.Commands[1], done.Steps[1])
+	}
 	if got := done.Commands[2]; !strings.Contains(got, " in place of --peers") {
 		t.Errorf("got %s, want that --join replaces --peers", got)
 	}

@@ -155,7 +155,7 @@ func (c *client) post(ctx context.Context, address, path string, body, answer an
 		return fmt.Errorf("the answer is longer than %d bytes; is this the discovery port of a node?",
 			maxBodyBytes)
 	case response.StatusCode == http.StatusConflict:
-		return refusal{clip(string(data)), refusalCodes[response.Header.Get(headerRefusal)]}
+		return refusal{clip(string(data)), causeOf(response.Header.Get(headerRefusal), data)}
 	case c.TLS == nil && asksForTLS(data):
 		return tlsError{errors.New("the port requires the shared certificate of the nodes")}
 	case response.StatusCode != http.StatusOK || json.Unmarshal(data, answer) != nil:

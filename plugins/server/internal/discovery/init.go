@@ -14,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
+	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
 // patience is how long Init waits for nodes that are just starting, before it refuses.
@@ -204,7 +205,7 @@ func pathChanged(address string) error {
 
 // silence returns the error for an address that does not answer.
 func silence(asker string, failure core.DiscoveredNode) error {
-	if failure.TLSFailed {
+	if wire.HasFailedTLS(failure) {
 		return fmt.Errorf("%w: %s does not answer%s (%s). Give all nodes, and this command, the same "+
 			"shared certificate and CA", ErrNotReady, failure.Address, asker, failure.Error)
 	}

@@ -254,10 +254,11 @@ func TestRedirectFollowsTheNodeAndNotItsAddress(t *testing.T) {
 	}
 }
 
-func TestRefusalIsKnownByItsCodeAndNotByItsText(t *testing.T) {
+func TestRefusalIsKnownByItsCode(t *testing.T) {
 	for sent, want := range map[error]error{
 		fmt.Errorf("no: %w", ErrHasData): ErrHasData, fmt.Errorf("no: %w", ErrNotReady): ErrNotReady,
-		errors.New(ErrHasData.Error()): nil,
+		errors.New("no"): nil,
+		errors.New(ErrHasData.Error() + ": at a"): ErrHasData, // as 0.9 sends it
 	} {
 		refuse := func(context.Context, string, foundRequest) (int, error) { return 0, sent }
 		server := httptest.NewServer(handler(new(port), refuse))

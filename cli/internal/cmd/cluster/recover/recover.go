@@ -278,7 +278,7 @@ func (r outcome) Text(w io.Writer) error {
 		quote.Fprintf(&b, "if the disks of the lost nodes are destroyed, carry this out with "+
 			"--destroyed %s --confirm %s instead of --plan; next steps:\n", list(r.Lost), r.Confirm)
 	}
-	for _, command := range r.Commands {
+	for _, command := range r.Steps {
 		quote.Fprintf(&b, "  %s\n", command)
 	}
 	_, err := io.WriteString(w, b.String())

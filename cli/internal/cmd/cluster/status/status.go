@@ -1,4 +1,5 @@
-// Package status is the command that prints the health of a cluster, with a row for each node.
+// Package status is tidelock cluster status, which prints the health of a cluster, with a row for
+// each node.
 package status
 
 import (
