@@ -23,8 +23,8 @@ import (
 var (
 	errNUL = errors.New("the text has a NUL character, as in a binary file or in UTF-16 without a " +
 		"byte-order mark; save it as UTF-8")
-	errCharacter = errors.New("a character is cut off, is not valid in the encoding of the text, " +
-		"or is U+FFFD; save the text as UTF-8")
+	errCharacter = errors.New("a character is cut off, or is not valid in the encoding of the " +
+		"text, or is U+FFFD; save the text as UTF-8")
 )
 
 // Decode returns a text without its byte-order mark, and converts it to UTF-8 if the mark is that

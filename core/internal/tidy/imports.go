@@ -155,7 +155,7 @@ var arrows = []arrow{
 	part("routes", "webhook", "core", "scripting/value", "transport/api", "transport/secure"),
 	part("webhook", "", "core", "scripting/value"),
 	part("discovery", "", "core!", "core/raft", "persist/nodedir", "persist/vfs",
-		"plugins/internal/roster", "transport/secure", "transport/api/port"),
+		"plugins/internal/roster", "transport/secure", "transport/api/port", "transport/api/wire"),
 	part("relay", "", "core", "transport/api!"),
 	part("requests", "", "core!", "persist/backup"),
 	part("seeds", "answer", "core", "persist"),

@@ -317,5 +317,5 @@ func (n *node) figures(need Need) string {
 	return fmt.Sprintf("node %d %s%s, so it can take %s", n.ID, has, bound, inUnits(spare))
 }
 
-// inUnits has four digits, so that what a replica needs differs from what a node can take.
-func inUnits(bytes int64) string { return humanize.IBytesN(uint64(max(bytes, 0)), 4) }
+// inUnits has three digits; the usual two hide that a replica needs more than a node can take.
+func inUnits(bytes int64) string { return humanize.IBytesN(uint64(max(bytes, 0)), 3) }

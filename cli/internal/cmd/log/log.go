@@ -1,6 +1,6 @@
 // Package log is the group of commands that read the replicated log of a running or stopped node,
 // or the archived log: they print it, replay it in memory, find the entry that wrote a key, explain
-// an entry, and undo it. log audit prints the audit records, and log purge deletes old entries.
+// an entry, and undo it. log audit prints the audit records, and log purge erases past entries.
 package log
 
 import (

@@ -97,8 +97,8 @@ func Address(text string) string {
 }
 
 // environment returns flags for the environment variables whose values the library would refuse, or
-// parse differently. A line end is no part of a value: a file of variables that was saved on Windows
-// leaves one, and so does a secret of Kubernetes that echo has written.
+// parse differently. A line end is no part of a value: a file of variables that was saved on
+// Windows leaves one, and so does a secret of Kubernetes that echo has written.
 func (s *sorter) environment(lookup func(string) (string, bool)) (words []string, err error) {
 	for _, f := range s.command.Flags {
 		variable, text, found := variableOf(f, lookup)

@@ -99,7 +99,8 @@ func TestEnvironmentReadsAsTheCommandLine(t *testing.T) {
 func TestLineEndIsNoPartOfAVariable(t *testing.T) {
 	for _, end := range []string{"\r", "\n", "\r\n"} {
 		root := &cli.Command{Flags: []cli.Flag{&cli.StringFlag{Name: "data", EnvVars: []string{"D"}}}}
-		_, line, err := Read(root, []string{"p"}, func(string) (string, bool) { return "a b" + end, true })
+		lookup := func(string) (string, bool) { return "a b" + end, true }
+		_, line, err := Read(root, []string{"p"}, lookup)
 		if err != nil || !slices.Contains(line, "--data=a b") {
 			t.Errorf("%q: got %q, %v, want --data=a b", end, line, err)
 		}
