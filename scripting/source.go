@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -85,5 +86,8 @@ func readFile(file fs.File, err error) ([]byte, error) {
 	}
 	defer file.Close()
 	text, err := io.ReadAll(io.LimitReader(plain.NewReader(file), bundle.MaxSource+1))
+	if _, isOfFile := errors.AsType[*fs.PathError](err); err != nil && !isOfFile {
+		err = fmt.Errorf("line %d: %w", 1+bytes.Count(text, []byte("\n")), err)
+	}
 	return bundle.Typed(text), err
 }

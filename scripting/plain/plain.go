@@ -22,7 +22,7 @@ import (
 
 var (
 	errNUL = errors.New("the text has a NUL character, as in a binary file or in UTF-16 without a " +
-		"byte-order mark; save it as UTF-8")
+		"byte-order mark; save it as UTF-8 text without NUL")
 	errCharacter = errors.New("a character is cut off, or is not valid in the encoding of the " +
 		"text, or is U+FFFD; save the text as UTF-8")
 )

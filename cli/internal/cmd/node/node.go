@@ -52,8 +52,8 @@ func (o Options) Command(name string) *cli.Command {
 		Flags: Flags(), Subcommands: []*cli.Command{o.initCommand(), o.configCommand()},
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {
-				return exit.Usagef("%s: unexpected argument %q; quote lists that have spaces", name,
-					c.Args().First())
+				return exit.Usagef("unexpected argument %q; quote lists that have spaces, and turn a "+
+					"flag off as in --insecure=false", c.Args().First())
 			}
 			return supervisor.ReportingError(o.run(c))
 		},

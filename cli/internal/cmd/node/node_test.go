@@ -42,6 +42,15 @@ func runConfig(line string) (string, exit.Code, string) {
 	return out.String(), code, err.String()
 }
 
+// The library parses the variables of node too, of which config is a subcommand.
+func TestSubcommandReadsVariablesAsTheNodeDoes(t *testing.T) {
+	t.Setenv("RAFT_ID", "node1")
+	t.Setenv("RAFT_ELECTION", "2s\r")
+	if out, code, text := runConfig("print"); code != exit.OK || !strings.Contains(out, "2s") {
+		t.Errorf("got %d, %s%s, want the election time 2s", code, out, text)
+	}
+}
+
 func check(t *testing.T, got, want server.Config) {
 	t.Helper()
 	if got.Log == nil || got.Version == "" {
@@ -151,9 +160,10 @@ func TestTraceIsSeenUnlessALevelIsChosen(t *testing.T) {
 func TestLinesThatCannotBe(t *testing.T) {
 	const noID = "is not the id of a node; write ID=HOST:PORT, such as 2=127.0.0.1:9002"
 	for line, want := range map[string]string{
-		"--id x":                `--id must be a non-negative integer such as 2, got "x"`,
-		"--id -1":               `--id must be a non-negative integer such as 2, got "-1"`,
-		"--id 1 2":              `raft-node: unexpected argument "2"; quote lists that have spaces`,
+		"--id x":  `--id must be a non-negative integer such as 2, got "x"`,
+		"--id -1": `--id must be a non-negative integer such as 2, got "-1"`,
+		"--id 1 2": `unexpected argument "2"; quote lists that have spaces, and turn a flag off as ` +
+			"in --insecure=false",
 		"--id 1 --peers a":      `--peers: "a" ` + noID,
 		"--id 1 --join a":       `--join: "a" ` + noID,
 		"--id 1 --log-level x":  `--log-level is "x", want debug, info, warn or error`,

@@ -137,6 +137,7 @@ func TestWrongLinesAreNamed(t *testing.T) {
 		"log-levl = x":  "1: unknown key log-levl; did you mean log-level?",
 		"segment = 1":   "1: unknown key segment; did you mean segment in [store.wal]?",
 		"tls.cert = a":  "1: unknown key tls.cert; did you mean tls.cert in [transport.tcp]?",
+		"secret abc":    `1: "secret" has no value; write key = value`,
 		"\n\nlog-level": `3: "log-level" has no value; write key = value`,
 		"= 3":           "1: there is no key before the =",
 		"[store.val]\nsegment = 1": "1: unknown section [store.val]; did you mean [store.wal]? " +
@@ -158,7 +159,7 @@ func TestWrongLinesAreNamed(t *testing.T) {
 		`cluster = "a" b`:            "1: cluster: there is text after the closing quotation mark",
 		`cluster = "a”`:              `1: cluster: the quotation mark " is not closed`,
 		"tick = 1s\nid = 1\x000": "2: the text has a NUL character, as in a binary file or in UTF-16 " +
-			"without a byte-order mark; save it as UTF-8",
+			"without a byte-order mark; save it as UTF-8 text without NUL",
 		"cluster = f\xfcnf": `1: cluster: byte 0xfc behind "f" is not UTF-8; ` +
 			`save the text as UTF-8`,
 	} {
@@ -180,7 +181,7 @@ func TestTypographicCharactersAreRefusedOutsideQuotes(t *testing.T) {
 			p.isLenient = isLenient
 			_, err := p.parse(strings.NewReader("\n" + line))
 			if err == nil || !strings.HasPrefix(err.Error(), "c.ini:2: ") ||
-				!strings.Contains(err.Error(), "typographic character "+want) {
+				!strings.Contains(err.Error(), "there is the typographic character "+want) {
 				t.Errorf("%s: got %v, want line 2 and %s", line, err, want)
 			}
 		}

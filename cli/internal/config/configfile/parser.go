@@ -111,7 +111,8 @@ func split(flag string) (section, key string) {
 func (p *parser) assign(line string) error {
 	at := strings.IndexAny(line, "=:")
 	if at < 0 {
-		return fmt.Errorf("%q has no value; write key = value", withoutComment(line))
+		key, _, _ := strings.Cut(withoutComment(line), " ") // the rest may be a secret
+		return fmt.Errorf("%q has no value; write key = value", key)
 	}
 	key, err := spelled(line[:at])
 	if err != nil {

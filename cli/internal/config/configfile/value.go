@@ -13,12 +13,12 @@ import (
 func isBlank(c rune) bool { return unicode.IsSpace(c) || plain.IsInvisible(c) }
 
 // checkTyped returns an error for a typographic quotation mark or dash, as word processors write
-// for those of the keyboard, and for a byte that is not UTF-8.
+// for those of the keyboard, and for a byte that is not UTF-8. The text may be a secret.
 func checkTyped(text string) error {
 	for _, c := range text {
 		if plain.IsQuote(c) || plain.IsDash(c) {
-			return fmt.Errorf("%s has the typographic character %s, or put a value that needs it in "+
-				"straight quotes", text, plain.Describe(c))
+			return fmt.Errorf("there is the typographic character %s, or put a value that needs it in "+
+				"straight quotes", plain.Describe(c))
 		}
 	}
 	return plain.CheckUTF8(text)

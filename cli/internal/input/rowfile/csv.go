@@ -46,6 +46,10 @@ func (r *Reader) record(line []byte) error {
 	if r.columns == nil {
 		return r.header(line)
 	}
+	if bytes.HasPrefix(line, []byte("\ufeff")) {
+		return errors.New("the line begins with a byte-order mark, as where two files were joined; " +
+			"import them one by one")
+	}
 	if err := r.split(line); err != nil || len(r.cells) == 0 {
 		return err
 	}

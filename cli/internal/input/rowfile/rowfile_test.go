@@ -68,6 +68,7 @@ func TestEncodingIsMarkedOrGiven(t *testing.T) {
 		{inUTF16("a\né\n"), "cp1252", "é"},
 		{"a\n\ufffd\n", "", "\ufffd"},
 		{"a\nx\n\xe9\n", "utf-8", "line 3: byte 0xe9"},
+		{"\ufeffa\nx\n\ufeffa\ny\n", "utf-8", "line 3: the line begins with a byte-order mark"},
 		{"a\nx\nM\x81ller\n", "windows-1252", "line 3: a character is cut off, or is not valid"},
 	} {
 		page, err := ParseEncoding(c.encoding)

@@ -117,10 +117,11 @@ func tableOf(rows Rows) (*table, error) {
 	return t, nil
 }
 
-// isPlain reports whether text is UTF-8 without control characters but tabs and line feeds.
+// isPlain reports whether text is UTF-8 without control characters but tabs and line feeds, and
+// without a byte-order mark.
 func isPlain(text []byte) bool {
 	return utf8.Valid(text) && !bytes.ContainsFunc(text, func(c rune) bool {
-		return unicode.IsControl(c) && c != '\t' && c != '\n'
+		return unicode.IsControl(c) && c != '\t' && c != '\n' || c == '\ufeff'
 	})
 }
 

@@ -52,7 +52,7 @@ func paste(t *testing.T, line string) string {
 	return string(out)
 }
 
-var explainHint = regexp.MustCompile(`raft-client log explain .*`)
+var explainHint = regexp.MustCompile(`tidelock log explain .*`)
 
 // wantMistake replays a script that takes 100 cents for a large sale, and follows the hint.
 func wantMistake(t *testing.T, words string, calls, differ int) {

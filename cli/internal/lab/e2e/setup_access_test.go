@@ -57,7 +57,7 @@ func accessJob(s *site) {
 func lostPasswordJob(s *site) {
 	h := s.voter
 	line := h.run("RAFT_TOKEN= raft-client access recover %s", h.data()).
-		find(`raft-client user password .*`)
+		find(`tidelock user password .*`)
 	line = strings.NewReplacer(" NAME ", " root ", "ADDRESS_OF_THIS_NODE", h.name+":8101").
 		Replace(line)
 	h.run("RAFT_TOKEN= %s --password battery-staple", line).is(`^OK`)

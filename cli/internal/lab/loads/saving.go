@@ -177,7 +177,7 @@ func lastingUsers(w *whole.World) string {
 }
 
 // restoreCommand leaves out the endpoint, since World.Restore does not give the nodes' addresses.
-var restoreCommand = regexp.MustCompile(`raft-client (machine restore --all .* --cluster \S+)`)
+var restoreCommand = regexp.MustCompile(`tidelock (machine restore --all .* --cluster \S+)`)
 
 // loseAll destroys all nodes, and restores them and the machines as tidelock restore says.
 func (l *savingLoad) loseAll(w *whole.World) *rules.ClusterRestore {

@@ -40,9 +40,9 @@ func TestArchivedLogSurvivesAnOutageAndTheLossOfAllDisks(t *testing.T) {
 		f.Pass(11 * time.Second)
 
 		f.missesMachines = true
-		f.loseDisks([]core.NodeID{1, 2, 3}, url, "(idle, shop, then)")
+		f.loseDisks([]core.NodeID{1, 2, 3}, url, "(idle, shop and then)")
 		o.says("123", "get k", "late")
 		f.Pass(2 * time.Second)
-		o.says("123", "cluster why", "the restored cluster lacks 3 machines (idle, shop, then)")
+		o.says("123", "cluster why", "the restored cluster lacks 3 machines (idle, shop and then)")
 	})
 }

@@ -133,7 +133,7 @@ func TestOfflineRestoreIsNotFinishedAtALaterMoment(t *testing.T) {
 		}
 		l.o.exits(exit.Usage, "1", "machine restore --all "+l.url, "has later writes")
 		if hasLog {
-			advice := regexp.MustCompile(`raft-client (machine restore --all \S+ --at 2.*)`).
+			advice := regexp.MustCompile(`tidelock (machine restore --all \S+ --at 2.*)`).
 				FindStringSubmatch(l.o.run("1", "machine restore --all "+l.url))
 			if advice == nil {
 				t.Fatal("got no command")
@@ -169,7 +169,7 @@ func TestOfflineRestoreToATimeIsNotFinishedWithTheNewestState(t *testing.T) {
 			l.Pass(15 * time.Second)
 			for _, machine := range []string{"--all ", "shop "} {
 				command := "machine restore " + machine + l.url
-				l.o.exits(exit.Usage, "1", command, "of the restore: raft-client "+command+" --at "+at)
+				l.o.exits(exit.Usage, "1", command, "of the restore: tidelock "+command+" --at "+at)
 				l.o.exits(exit.Usage, "1", command+" --assume-idle --at 20s", command+" --at "+at)
 			}
 			h.Kill()

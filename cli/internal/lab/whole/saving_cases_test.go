@@ -170,7 +170,7 @@ func TestScheduledBackupsKnowOfLaterDropsAndCreations(t *testing.T) {
 		f.CreateMachine("again", teller, 1)
 		f.Pass(time.Second)
 		url := "file://" + dir + "/" + must(archive.List(t.Context(), archive.Dir(dir)))[0].Name
-		f.loseDisks([]core.NodeID{1, 2, 3}, "file://"+dir, "(again, late)")
+		f.loseDisks([]core.NodeID{1, 2, 3}, "file://"+dir, "(again and late)")
 		o.says("123", "machine restore --all "+url, "gone was dropped later, and is left out")
 		o.says("123", "machine restore --all "+url, "1 of 2 machines were not restored (again)")
 		o.says("123", "machine restore --all file://"+dir+"/machines/late", "--all needs the URL")

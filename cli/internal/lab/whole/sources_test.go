@@ -50,7 +50,7 @@ func (o operator) find(line, pattern string) string {
 // follow runs the command that the output of a line advises for the archived log.
 func (o operator) follow(line, want string) {
 	o.t.Helper()
-	o.says("", o.find(line, `further back: raft-client ([^"\n]*)`), want)
+	o.says("", o.find(line, `further back: tidelock ([^"\n]*)`), want)
 }
 
 func TestMistakeIsFoundAndUndoneInTheArchive(t *testing.T) {

@@ -139,7 +139,7 @@ func TestRestoreOfAnOlderBackupNamesTheNewerMachines(t *testing.T) {
 		if got := o.run("1", line+list[0].Name); strings.Contains(got, "warning") {
 			t.Errorf("the newest backup: got %s", got)
 		}
-		o.says("1", line+list[2].Name, "drop it and run: raft-client machine restore a file://"+
+		o.says("1", line+list[2].Name, "drop it and run: tidelock machine restore a file://"+
 			string(dir)+"/machines/a/2")
 	})
 }

@@ -3,6 +3,7 @@ package args
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -100,6 +101,15 @@ func Address(text string) string {
 // parse differently. A line end is no part of a value: a file of variables that was saved on
 // Windows leaves one, and so does a secret of Kubernetes that echo has written.
 func (s *sorter) environment(lookup func(string) (string, bool)) (words []string, err error) {
+	group := s.root
+	for _, name := range s.path { // the library also parses the flags of groups, which nothing reads
+		for _, f := range group.Flags {
+			if _, _, found := variableOf(f, lookup); found && !slices.Contains(s.command.Flags, f) {
+				ignoreVariables(f)
+			}
+		}
+		group = group.Command(name)
+	}
 	for _, f := range s.command.Flags {
 		variable, text, found := variableOf(f, lookup)
 		if !found {
