@@ -27,8 +27,6 @@ func TestNothingLeadsToDefaultSilently(t *testing.T) {
 		{"", "--machine a", "probe: unknown flag --machine; flags: "},
 		{"RAFT_ON_MACHINE=", "", "probe: RAFT_ON_MACHINE is empty"},
 		{"RAFT_ON_MACHINE=", "--on-machine b", "[RAFT_ON_MACHINE=b]"},
-		{"RAFT_ON_MACHINE=b\r\n", "", "[RAFT_ON_MACHINE=b]"},
-		{"RAFT_ON_MACHINE=\r", "", "probe: RAFT_ON_MACHINE is empty"},
 		{"RAFT_MACHINE=a", "--context none", "warning: using the machine default: RAFT_MACHINE"},
 		{"RAFT_MACHINE=lua", "--context none", "[]"},
 	} {

@@ -2,6 +2,7 @@ package program
 
 import (
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -48,6 +49,19 @@ const (
 
 // foreign matches the variables that Kubernetes sets for a service whose name begins with raft.
 var foreign = quote.Pattern(`^RAFT_.*SERVICE_(HOST|PORT)|^RAFT_(.*_)?PORT(_|$)`)
+
+// trimLineEnds removes the line end from each variable that begins with RAFT_, before anything
+// reads it. A file of variables that was saved on Windows leaves one. Those in flagless stay as
+// they are, because a password may end with a line break.
+func trimLineEnds() {
+	for _, entry := range os.Environ() {
+		name, value, _ := strings.Cut(entry, "=")
+		trimmed := strings.TrimRight(value, "\r\n")
+		if trimmed != value && strings.HasPrefix(name, "RAFT_") && !slices.Contains(flagless, name) {
+			_ = os.Setenv(name, trimmed) // it fails only for a name or value that Environ cannot have
+		}
+	}
+}
 
 // warn prints a warning for each variable that begins with RAFT_ and that no program reads.
 func warn(w io.Writer, root *cli.Command, environment []string) {

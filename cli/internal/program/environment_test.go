@@ -1,11 +1,28 @@
 package program
 
 import (
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/urfave/cli/v2"
 )
+
+func TestLineEndIsNoPartOfAVariable(t *testing.T) {
+	for _, c := range []struct{ name, value, want string }{
+		{"RAFT_CONFIG", "a b.ini\r", "a b.ini"},
+		{"RAFT_ON_MACHINE", "shop\r\n", "shop"},
+		{"RAFT_ELECTION", "\n", ""},
+		{"RAFT_PASSWORD", "secret\n", "secret\n"},
+		{"OTHER", "a\n", "a\n"},
+	} {
+		t.Setenv(c.name, c.value)
+		trimLineEnds()
+		if got := os.Getenv(c.name); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
 
 func TestUnknownVariablesAreWarnedOf(t *testing.T) {
 	root := &cli.Command{Name: "p", Subcommands: []*cli.Command{{Flags: []cli.Flag{

@@ -45,7 +45,7 @@ func runConfig(line string) (string, exit.Code, string) {
 // The library parses the variables of node too, of which config is a subcommand.
 func TestSubcommandReadsVariablesAsTheNodeDoes(t *testing.T) {
 	t.Setenv("RAFT_ID", "node1")
-	t.Setenv("RAFT_ELECTION", "2s\r")
+	t.Setenv("RAFT_ELECTION", "2s")
 	if out, code, text := runConfig("print"); code != exit.OK || !strings.Contains(out, "2s") {
 		t.Errorf("got %d, %s%s, want the election time 2s", code, out, text)
 	}

@@ -4,7 +4,7 @@
 set -euo pipefail
 [ "${1:-}" = inside ] || exec unshare --map-root-user --net "$0" inside
 ip link set lo up
-cd "$(dirname "$0")/../../.."
+cd "$(dirname "$0")/../../../.."
 . .ci/checks
 
 work=$(mktemp -d)

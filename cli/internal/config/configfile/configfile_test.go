@@ -137,7 +137,7 @@ func TestWrongLinesAreNamed(t *testing.T) {
 		"log-levl = x":  "1: unknown key log-levl; did you mean log-level?",
 		"segment = 1":   "1: unknown key segment; did you mean segment in [store.wal]?",
 		"tls.cert = a":  "1: unknown key tls.cert; did you mean tls.cert in [transport.tcp]?",
-		"secret abc":    `1: "secret" has no value; write key = value`,
+		"secret\tabc":   `1: "secret" has no value; write key = value`,
 		"\n\nlog-level": `3: "log-level" has no value; write key = value`,
 		"= 3":           "1: there is no key before the =",
 		"[store.val]\nsegment = 1": "1: unknown section [store.val]; did you mean [store.wal]? " +

@@ -111,8 +111,7 @@ func split(flag string) (section, key string) {
 func (p *parser) assign(line string) error {
 	at := strings.IndexAny(line, "=:")
 	if at < 0 {
-		key, _, _ := strings.Cut(withoutComment(line), " ") // the rest may be a secret
-		return fmt.Errorf("%q has no value; write key = value", key)
+		return fmt.Errorf("%q has no value; write key = value", firstWord(withoutComment(line)))
 	}
 	key, err := spelled(line[:at])
 	if err != nil {
@@ -212,7 +211,7 @@ func (p *parser) unknown(key string) error {
 	case p.section != "":
 		name += ", which must come before the first section"
 	}
-	return fmt.Errorf("unknown key %s; did you mean %s?", key, name)
+	return fmt.Errorf("unknown key %s; did you mean %s?", firstWord(key), name)
 }
 
 // wrongBasePort is the error for the name of a flag that the file has a better key for.

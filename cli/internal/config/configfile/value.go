@@ -13,7 +13,7 @@ import (
 func isBlank(c rune) bool { return unicode.IsSpace(c) || plain.IsInvisible(c) }
 
 // checkTyped returns an error for a typographic quotation mark or dash, as word processors write
-// for those of the keyboard, and for a byte that is not UTF-8. The text may be a secret.
+// for those of the keyboard, and for a byte that is not UTF-8.
 func checkTyped(text string) error {
 	for _, c := range text {
 		if plain.IsQuote(c) || plain.IsDash(c) {
@@ -44,6 +44,15 @@ func visible(c rune) rune {
 }
 
 func trim(text string) string { return strings.TrimFunc(text, isBlank) }
+
+// firstWord returns the text before the first blank. In a line that lacks its =, the rest is the
+// value, which may be a secret.
+func firstWord(text string) string {
+	if at := strings.IndexFunc(text, isBlank); at >= 0 {
+		return text[:at]
+	}
+	return text
+}
 
 // withoutComment returns the text before a comment: a # or ; that begins the text or follows a
 // blank. A semicolon at the end, as in other languages, is an empty comment.

@@ -98,8 +98,7 @@ func Address(text string) string {
 }
 
 // environment returns flags for the environment variables whose values the library would refuse, or
-// parse differently. A line end is no part of a value: a file of variables that was saved on
-// Windows leaves one, and so does a secret of Kubernetes that echo has written.
+// parse differently.
 func (s *sorter) environment(lookup func(string) (string, bool)) (words []string, err error) {
 	group := s.root
 	for _, name := range s.path { // the library also parses the flags of groups, which nothing reads
@@ -119,14 +118,14 @@ func (s *sorter) environment(lookup func(string) (string, bool)) (words []string
 			ignoreVariables(f)
 			continue
 		}
-		value := strings.TrimRight(text, "\r\n")
-		if value == "" && f.Names()[0] == OnMachine { // as from a variable of the shell that is not set
+		if text == "" && f.Names()[0] == OnMachine { // as from a variable of the shell that is not set
 			return nil, exit.Usagef("%s is empty; unset it, or name a machine, such as default", variable)
 		}
 		if text == "" {
 			continue
 		}
-		if value, err = Value(f, variable, value); err != nil {
+		value, err := Value(f, variable, text)
+		if err != nil {
 			return nil, err
 		}
 		if value != text {

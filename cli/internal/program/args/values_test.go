@@ -2,7 +2,6 @@ package args
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 
@@ -74,7 +73,6 @@ func TestEnvironmentReadsAsTheCommandLine(t *testing.T) {
 		{"get x", "1s", "1", "p get -- x"},
 		{"get x", "", "node2", "p get --target=2 -- x"},
 		{"get x --timeout 2s", "1s", "", "p get --timeout=2s -- x"},
-		{"get x", "1s\r", "", "p get --timeout=1s -- x"},
 		{"get x", "1 sec", "", `T must be a duration such as 500ms or 10s, got "1 sec"`},
 		{"get x", "10", "", `T must be a duration such as 500ms or 10s, got "10"`},
 	} {
@@ -92,17 +90,6 @@ func TestEnvironmentReadsAsTheCommandLine(t *testing.T) {
 		if got != c.want || strings.Contains(strings.Join(typed, " "), "--target") {
 			t.Errorf("%s, T=%s, N=%s: got %s, typed %q, want %s", c.words, c.time, c.target, got, typed,
 				c.want)
-		}
-	}
-}
-
-func TestLineEndIsNoPartOfAVariable(t *testing.T) {
-	for _, end := range []string{"\r", "\n", "\r\n"} {
-		root := &cli.Command{Flags: []cli.Flag{&cli.StringFlag{Name: "data", EnvVars: []string{"D"}}}}
-		lookup := func(string) (string, bool) { return "a b" + end, true }
-		_, line, err := Read(root, []string{"p"}, lookup)
-		if err != nil || !slices.Contains(line, "--data=a b") {
-			t.Errorf("%q: got %q, %v, want --data=a b", end, line, err)
 		}
 	}
 }
