@@ -9,8 +9,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 const echoScript = `return { name = "echo", version = 1,
@@ -19,8 +17,7 @@ const echoScript = `return { name = "echo", version = 1,
 // TestAdviceOfTidelockNamesNoLink runs a tidelock with and without the links beside it.
 func TestAdviceOfTidelockNamesNoLink(t *testing.T) {
 	c := programs.Cluster(t, 3)
-	leader, large := c.Leader(t), strings.Repeat("x", 5000)
-	c.says(t, "machine set default --max-size 4KiB", exit.OK, "OK")
+	leader := c.Leader(t)
 	c.Node(leader%3 + 1).Kill(t)
 	alone := t.TempDir()
 	shell, err := exec.LookPath("sh")
@@ -39,7 +36,6 @@ func TestAdviceOfTidelockNamesNoLink(t *testing.T) {
 	other := regexp.MustCompile(`raft-(client|node) \S`)
 	for line, advice := range map[string]string{
 		"client cluster status":                "cluster why",
-		"client put x " + large:                "machine set", // from a node, in JSON
 		"client get x --context gone":          "context add", // on standard error
 		"client lock l --context gone -- true": "context add", // from the second process
 		"client cluster add 4 a:1 --plan":      "node --id 4",
@@ -57,7 +53,6 @@ func TestAdviceOfTidelockNamesNoLink(t *testing.T) {
 	const data = "raft-client cluster why"
 	run(alone, alone, "client", "put", "x", data)
 	for _, words := range [][]string{
-		{"cluster", "why", "--output", "json"},
 		{"get", "x"}, {"export", "kv"}, {"cluster", "snapshot", "save", "-"},
 		{"lock", "l", "--", shell, "-c", fmt.Sprintf("echo %s >&2", data)},
 	} {

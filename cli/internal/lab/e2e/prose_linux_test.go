@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 // TestOnlyAPersonAtATerminalGetsProse types commands on a pseudo-terminal.
@@ -31,6 +33,23 @@ func TestOnlyAPersonAtATerminalGetsProse(t *testing.T) {
 		term := openTerminal(t, t.TempDir(), variables, "sh", "-c", script)
 		if got := strings.TrimSpace(term.await(" ended")); got != want {
 			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestReplicatedAdviceSaysTidelockAtATerminal(t *testing.T) {
+	c := programs.Cluster(t, 1)
+	c.Leader(t)
+	c.says(t, "machine set default --max-size 4KiB", exit.OK, "OK")
+	variables := []string{"RAFT_ENDPOINTS=" + c.Endpoints()}
+	for line, want := range map[string]string{
+		"tidelock put x " + strings.Repeat("x", 5000): "raise the limit: tidelock machine set default",
+		"tidelock access enable":                      "there is no admin; tidelock user add NAME",
+	} {
+		script := filepath.Join(programs.dir, line) + `; echo " ended"`
+		term := openTerminal(t, t.TempDir(), variables, "sh", "-c", script)
+		if got := term.await(" ended"); !strings.Contains(got, want) {
+			t.Errorf("%.30s: got %q, want %q", line, got, want)
 		}
 	}
 }

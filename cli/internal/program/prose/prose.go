@@ -90,7 +90,7 @@ var sentinels = []error{
 func describeFailure(err error, f *core.Failure, c Context) string {
 	message := exit.BodyOf(err).Message
 	if !c.IsOfScript {
-		message = wire.WithoutPackage(message)
+		message = asTyped(f.Code, wire.WithoutPackage(message))
 	}
 	message = cmp.Or(message, "the request was refused")
 	return fmt.Sprintf("%s (%s)", retell(err.Error(), f, message), f.Code)

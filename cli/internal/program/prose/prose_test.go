@@ -58,6 +58,11 @@ func TestErrorsBecomeSentences(t *testing.T) {
 			Code: "invalid", Message: "raft: node 9 is no voter"},
 		"kv has no 'x' (unknown_query). " + askDescribe: &core.Failure{
 			Code: "unknown_query", Message: "kv has no 'x'"},
+		"machine raft-client is full: tidelock machine set raft-client (machine-full)": &core.Failure{
+			Code:    "machine-full",
+			Message: "machine raft-client is full: raft-client machine set raft-client"},
+		"there is no admin; tidelock user add NAME adds one (no_admin)": &core.Failure{
+			Code: "no_admin", Message: "there is no admin; raft-client user add NAME adds one"},
 		"no\n  - this\n  - or that": Refusal("refused", "no", "this", "or that"),
 		"shop: no\n  - this":        fmt.Errorf("shop: %w", Refusal("refused", "no", "this")),
 	} {
