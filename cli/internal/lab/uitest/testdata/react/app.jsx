@@ -22,8 +22,8 @@ function Who({ way, user }) {
   useCommit(() => {
     if (state.loading) window.loads++;
     const check = () => {
-      const shown = document.getElementById(way).dataset;
-      if (shown.value && shown.value !== shown.user) window.leaks.push(`${way} ${shown.value}`);
+      const shown = document.getElementById(way)?.dataset; // may be gone by the next frame
+      if (shown?.value && shown.value !== shown.user) window.leaks.push(`${way} ${shown.value}`);
     };
     if (way === "async") requestAnimationFrame(check);
     else check();
