@@ -43,6 +43,6 @@ func TestArchivedLogSurvivesAnOutageAndTheLossOfAllDisks(t *testing.T) {
 		f.loseDisks([]core.NodeID{1, 2, 3}, url, "(idle, shop and then)")
 		o.says("123", "get k", "late")
 		f.Pass(2 * time.Second)
-		o.says("123", "cluster why", "the restored cluster lacks 3 machines (idle, shop and then)")
+		o.says("123", "cluster why", "the restored cluster lacks 3 machines (idle, shop, then)")
 	})
 }
