@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
 	"golang.org/x/text/encoding/charmap"
@@ -46,6 +45,7 @@ type Reader struct {
 	row    Row
 	buf    []byte // holds the values of row
 	sheet
+	encoding
 
 	hasLine bool // a line of JSON was read
 }
@@ -64,7 +64,7 @@ func NewReader(r io.Reader, c Config) *Reader {
 		unmarked = c.CodePage.NewDecoder()
 	}
 	reader := &Reader{lines: plain.LinesWithEnds(r, maxRow, unmarked), format: c.Format}
-	reader.valueColumn = c.ValueColumn
+	reader.valueColumn, reader.codePage = c.ValueColumn, c.CodePage
 	return reader
 }
 
@@ -97,17 +97,15 @@ func (r *Reader) scan() ([]byte, error) {
 	if r.lines.Scan() {
 		line := bytes.TrimRight(r.lines.Bytes(), "\r\n")
 		r.end = r.lines.Bytes()[len(line):]
-		if !utf8.Valid(line) {
-			return nil, fmt.Errorf("%w, or name its encoding with --encoding, such as windows-1252 for "+
-				"Western Europe", plain.CheckUTF8(string(line)))
-		}
-		return line, nil
+		return line, r.checkEncoding(line)
 	}
 	switch err := r.lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
 		return nil, errTooLong()
 	case err != nil:
 		return nil, err
+	case r.codePage != nil && r.hasUTF8 && !r.hasOther:
+		return nil, errIsUTF8
 	}
 	return nil, io.EOF
 }

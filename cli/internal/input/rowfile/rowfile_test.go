@@ -63,7 +63,11 @@ func TestEncodingIsMarkedOrGiven(t *testing.T) {
 	for _, c := range []struct{ text, encoding, want string }{
 		{"a\nx\n\"5 \x80 \x93Gr\xf6\xdfe\x9f\"\n", "windows-1252", "5 € “GrößeŸ"},
 		{"a\n\xa3\xf3d\x9f\n", "Windows-1250", "Łódź"},
-		{"a\n\xc3\xa9\n", "latin-1", "Ã©"},
+		{"a\n\xe9\n", "latin-1", "é"},
+		{"a\nx\n", "latin-1", "x"},
+		{"a\né\nx\n", "latin-1", "line 4: the file has ended, and all of it is UTF-8"},
+		{"a\n\xa3\xf3d\x9f\nSP\xd3\xa3KA\n", "windows-1250", "SPÓŁKA"}, // valid UTF-8 by chance
+		{"a\nSP\xd3\xa3KA\n\xa3\xf3d\x9f\n", "windows-1250", "Łódź"},
 		{"\ufeffa\né\n", "cp1252", "é"},
 		{inUTF16("a\né\n"), "cp1252", "é"},
 		{"a\n\ufffd\n", "", "\ufffd"},
@@ -84,6 +88,12 @@ func TestEncodingIsMarkedOrGiven(t *testing.T) {
 		if err == io.EOF && got != c.want || err != io.EOF && !strings.HasPrefix(err.Error(), c.want) {
 			t.Errorf("%q: got %q, %v, want %q", c.text, got, err, c.want)
 		}
+	}
+}
+
+func TestNoCodePageIsAdvisedAfterUTF8(t *testing.T) {
+	if got := read("a\né\n\xe9\n", ""); !strings.HasSuffix(got, "save the text as UTF-8") {
+		t.Errorf("got %s, want only the advice to save the text as UTF-8", got)
 	}
 }
 
