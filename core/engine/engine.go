@@ -17,23 +17,24 @@ import (
 //  3. writes ascends by batch; an element leaves when its batch is durable.
 //  4. A group in dirty has had all ticks. A group is in awake exactly when isAwake is set.
 type Engine struct {
-	config   Config
-	groups   []*group
-	byID     map[core.GroupID]*group
-	dirty    []*group
-	writes   []groupWrite
-	batch    uint64       // number of the newest batch of writes
-	now      core.Instant // of the current Step
-	wall     int64        // Events.Wall
-	lastTick core.Instant // when the newest tick was due; zero: no tick yet
-	tokens   uint64       // the newest token of a read or a forwarded request
-	writing  int          // groups whose snapshot is being written
-	short    bool         // Events.Short
-	sick     bool         // Events.Sick
-	out      *Effects     // of the current Step
-	err      error        // the error of the first group that failed
-	forwards forwards
-	resuming []core.GroupID // see Resume
+	config    Config
+	groups    []*group
+	byID      map[core.GroupID]*group
+	dirty     []*group
+	writes    []groupWrite
+	batch     uint64       // number of the newest batch of writes
+	now       core.Instant // of the current Step
+	wall      int64        // Events.Wall
+	lastTick  core.Instant // when the newest tick was due; zero: no tick yet
+	tokens    uint64       // the newest token of a read or a forwarded request
+	writing   int          // groups whose snapshot is being written
+	short     bool         // Events.Short
+	sick      bool         // Events.Sick
+	reluctant bool         // Events.Reluctant
+	out       *Effects     // of the current Step
+	err       error        // the error of the first group that failed
+	forwards  forwards
+	resuming  []core.GroupID // see Resume
 
 	ticks    int      // since the start
 	nextBeat int      // the tick of the next heartbeats
@@ -98,6 +99,9 @@ func (e *Engine) open(id core.GroupID, c raft.Config, st core.State, log raft.Lo
 	}
 	g.due.group = g
 	r.AlignHeartbeats(e.ticks)
+	if e.reluctant {
+		r.SetReluctant(true)
+	}
 	if g.sick = e.sick; g.sick || g.levelWatch.bars(id) {
 		g.bar()
 	}
@@ -130,6 +134,7 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 	out.reset(e.batch)
 	e.now, e.wall, e.out = now, in.Wall, out
 	e.setSick(in.Sick)
+	e.setReluctant(in.Reluctant)
 	if e.config.Removed {
 		e.retire()
 	}
@@ -185,6 +190,18 @@ func (e *Engine) setSick(sick bool) {
 		e.touch(g)
 		g.sick = sick
 		g.bar()
+	}
+}
+
+// setReluctant passes a change of Events.Reluctant to all groups.
+func (e *Engine) setReluctant(on bool) {
+	if on == e.reluctant {
+		return
+	}
+	e.reluctant = on
+	for _, g := range e.groups {
+		e.touch(g)
+		g.raft.SetReluctant(on)
 	}
 }
 

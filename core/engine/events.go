@@ -19,6 +19,7 @@ type Events struct {
 	Unreachable []core.Addr // messages to these were lost
 	Short       bool        // the store will soon be full unless logs are compacted
 	Sick        bool        // the disk hangs or is full: this node leads no group meanwhile
+	Reluctant   bool        // this node leads a group only if no other voter can
 
 	// Stalled are followers that cannot store. Their queries that wait for entries get a
 	// *core.NotLeaderError.

@@ -119,6 +119,7 @@ func (h *Handler) Handle(done []func(), events *engine.Events) {
 	h.now = h.config.Clock.Now()
 	h.recordContacts(events.Messages)
 	events.Sick, events.Short = !h.disk.check(), h.disk.short()
+	events.Reluctant = h.config.IsReluctant != nil && h.config.IsReluctant()
 	events.Wall = h.config.Clock.Wall()
 	events.Wrote = h.completed.Wrote
 	events.Messages = append(events.Messages, h.completed.Messages...)

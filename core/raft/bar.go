@@ -16,6 +16,15 @@ func (r *Raft) Bar(lead, apply bool) {
 	r.barred, r.halted = lead, apply
 }
 
+// SetReluctant sets whether this replica leads only if no other voter can. It then has
+// slowPriority, like one with a slow disk, and waits longer before it campaigns.
+func (r *Raft) SetReluctant(on bool) {
+	r.reluctant = on
+	if r.role != Leader {
+		r.resetElectionTimer()
+	}
+}
+
 // TakeBack reports that the machine will not apply the entries after i that Take has returned. Take
 // returns them again. The entry at i must be applied.
 func (r *Raft) TakeBack(i core.Index) {

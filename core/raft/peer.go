@@ -87,7 +87,7 @@ func (p *peer) mayHaveAmnesia() bool { return p.amnesia || p.match == 0 }
 // barred reports whether the peer has reported that it must not lead.
 func (p *peer) barred() bool { return p.priority == ineligible }
 
-// yields reports whether the peer has reported that its disk was too slow for a leader.
+// yields reports whether the peer is reluctant, or its disk was too slow for a leader.
 func (p *peer) yields() bool { return p.priority == slowPriority }
 
 // needsCommit reports whether the peer has entries that it does not know to be committed.

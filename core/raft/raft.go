@@ -38,6 +38,7 @@ type Raft struct {
 	unapplied byteCounter
 	barred    bool // must not lead: see Bar
 	halted    bool // returns no entries to apply: see Bar
+	reluctant bool // leads only if no other voter can: see SetReluctant
 	rebuild   bool // the next snapshot replaces the machine's state: see Rebuild
 
 	blocked       core.NodeID // the last voter to which it has refused a pre-vote: see interim.go
@@ -332,6 +333,9 @@ func (r *Raft) resetElectionTimer() {
 	r.electionElapsed = 0
 	ticks := r.config.ElectionTicks
 	r.electionTimeout = (1+r.config.Priority)*ticks + r.rand.below(ticks)
+	if r.reluctant {
+		r.electionTimeout += ticks
+	}
 }
 
 // Err returns the error that stopped this replica, or nil. After an error every method but the

@@ -109,7 +109,7 @@ func (r *Raft) acceptPlacement() {
 
 // priority returns the rank of this replica as a leader; lower is preferred.
 func (r *Raft) priority() uint64 {
-	if r.yielding > 0 {
+	if r.yielding > 0 || r.reluctant {
 		return slowPriority
 	}
 	return uint64(r.config.Priority)

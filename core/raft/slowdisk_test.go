@@ -201,3 +201,26 @@ func TestTransferPassesOverASlowDisk(t *testing.T) {
 		t.Errorf("got a transfer to node %d, %v; want node 3", w.nodes[1].Status().Transfer, err)
 	}
 }
+
+func TestReluctantReplicaLeadsOnlyIfNoOtherCan(t *testing.T) {
+	w := newSpindles(t)
+	w.nodes[0].SetReluctant(true)
+	w.run(200)
+	w.want(t, 2, 0)
+	w.nodes[1].Bar(true, false)
+	w.run(200)
+	w.want(t, 3, 0)
+	w.nodes[2].Bar(true, false)
+	w.run(300)
+	w.want(t, 1, 0)
+
+	for _, r := range w.nodes[1:] {
+		r.SetReluctant(true)
+		r.Bar(false, false)
+	}
+	term := w.nodes[0].Term()
+	w.run(1000)
+	if got := w.nodes[0].Term(); got != term {
+		t.Errorf("among reluctant voters, the term has risen from %d to %d", term, got)
+	}
+}

@@ -64,7 +64,7 @@ type Peer struct {
 	Active   bool       // it answered since the quorum check before the last
 	Current  bool       // at the last quorum check it held all that was committed at the one before
 	Barred   bool       // it has reported that it must not lead
-	Yields   bool       // it has reported that its disk was too slow for a leader
+	Yields   bool       // it is reluctant, or its disk was too slow for a leader
 	Differs  bool       // its committed entries differ from the leader's
 
 	Level core.FeatureLevel // the highest that it has announced, or is assumed to support

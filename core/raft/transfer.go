@@ -86,12 +86,12 @@ func (r *Raft) transferTarget() *peer {
 // transferByPriority starts a transfer to the caught-up voter with the lowest priority, if that is
 // lower than the leader's. Among equals it chooses the longest matching log, which suggests the
 // fastest disk. A voter that did not take over before is not asked again in this term, because
-// proposals are refused while the leader waits for it.
+// proposals are refused while the leader waits for it; only a reluctant leader keeps asking.
 func (r *Raft) transferByPriority() {
 	var best *peer
 	for i := range r.peers {
 		p := &r.peers[i]
-		if !p.current || p.declined || p.priority >= r.priority() || !p.remainsVoter() {
+		if !p.current || p.declined && !r.reluctant || p.priority >= r.priority() || !p.remainsVoter() {
 			continue
 		}
 		if best == nil || p.priority < best.priority ||
