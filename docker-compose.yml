@@ -4,7 +4,8 @@
 #   docker compose up -d
 #   curl -d '{"key":"hello","value":"world"}' 127.0.0.1:8001/set
 #
-# An empty variable for a port, such as NODE1_PORT=, chooses a free one.
+# There is no TLS and no login, so the ports are published on 127.0.0.1 only. An empty variable for
+# a port, such as NODE1_PORT=, chooses a free one.
 
 x-confined: &confined
   restart: unless-stopped
@@ -21,6 +22,7 @@ x-service: &service
 
 x-node: &node
   RAFT_CLUSTER: ${TIDELOCK_CLUSTER:-tidelock}
+  RAFT_INSECURE: "true"
   # To serve the routes of a script, uncomment this, and add "127.0.0.1:820N:8200" to the ports of
   # node N. For webhooks, mount a file with their sections as RAFT_CONFIG. See
   # docs/scripts/routes.md.
@@ -31,6 +33,7 @@ services:
     <<: *service
     command: [gateway, --listen, ":8001"]
     environment:
+      RAFT_INSECURE: "true"
       RAFT_ENDPOINTS: 1=node1:8101,2=node2:8102,3=node3:8103,4=node4:8104,5=node5:8105
     healthcheck:
       test: [CMD, tidelock, ready, "127.0.0.1:8001"]

@@ -145,9 +145,9 @@ func TestTopHelpBeginsWithTheFirstSteps(t *testing.T) {
 	}
 }
 
-func TestHelpOfInsecureSaysThatAnyHostMayJoin(t *testing.T) {
+func TestHelpOfInsecureNamesTheRisk(t *testing.T) {
 	text := help(t, "raft-node")
-	if !regexp.MustCompile(`--insecure .*any host join`).MatchString(text) {
+	if !regexp.MustCompile(`--insecure .*read and change all data`).MatchString(text) {
 		t.Error(text)
 	}
 }

@@ -16,7 +16,7 @@ type Server interface {
 	Serve(l net.Listener, s Service) error
 
 	// Drain closes the listener, ends streams, and waits for the requests in flight until ctx ends.
-	// Then it closes what is left. It may be called while Serve begins.
+	// Then it closes what is left. It may be called while Serve begins, or in its place.
 	Drain(ctx context.Context) error
 }
 

@@ -173,7 +173,12 @@ type NodeStatus struct {
 	Discovery *DiscoveryStatus `json:"discovery,omitempty"`
 
 	PeerPorts []PeerPort `json:"peer_ports,omitempty"`
-	Insecure  bool       `json:"insecure,omitempty"` // warnings about unprotected ports are silenced
+	Insecure  bool       `json:"insecure,omitempty"` // other hosts need neither TLS nor a login
+
+	// NeedsLogin is set if other hosts reach a port for clients, where nothing but access control
+	// keeps strangers out. While that is off, the server is Closed: it refuses its clients.
+	NeedsLogin bool `json:"needs_login,omitempty"`
+	Closed     bool `json:"closed,omitempty"`
 
 	Clients *ClientsStatus `json:"clients,omitempty"` // set only in a status sent to a client
 

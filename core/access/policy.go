@@ -24,6 +24,9 @@ const (
 	RecoveryUser = "@recovery" // anyone who can write to the data directory of a node
 )
 
+// FirstAdmin is the user that a new cluster gets if its clients need a login.
+const FirstAdmin = "admin"
+
 // IsBuiltIn reports whether a name is NodeUser or RecoveryUser.
 func IsBuiltIn(name string) bool { return name == NodeUser || name == RecoveryUser }
 

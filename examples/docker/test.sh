@@ -278,7 +278,7 @@ test_upgrade() {
 	pass "rolling upgrade from $released: $(acknowledged) writes, none failed; five nodes have $state"
 }
 
-inside() { docker exec "$(container node1)" "$@"; }
+inside() { docker exec -e RAFT_TOKEN "$(container node1)" "$@"; }
 voters() { eventually prints "^$1 voters, tolerates $(($1 / 2))" inside raft-client cluster status; }
 health() { inspect "node$1" '{{.State.Health.Status}} {{.RestartCount}}'; }
 
@@ -302,7 +302,9 @@ form_by_discovery() {
 	files=(-f examples/docker/discover.yml -f "$work/isolated.yml")
 	quietly compose up -d
 	for n in 1 2 3; do waits $n; done
-	prints '^OK cluster=tidelock nodes=3' inside raft-node init
+	RAFT_TOKEN=$(inside tidelock node init)
+	! inside tidelock put hello stranger 2>/dev/null || fail "a stranger has written"
+	export RAFT_TOKEN
 	for n in 1 2 3; do eventually prints '^healthy 0$' health $n; done
 	prints '^OK' inside raft-client put hello world --timeout 60s
 	pass "discovery: three containers wait, and are healthy after init"
@@ -347,13 +349,13 @@ test_discovery() {
 	quietly compose down --volumes --timeout 0
 	rm -r "$TIDELOCK_CERTS"
 	files=("${usual[@]}")
-	unset TIDELOCK_CLUSTER
+	unset TIDELOCK_CLUSTER RAFT_TOKEN
 }
 
 # by_flags NAME NETWORK WORD…: starts a container that has no configuration but its command line.
 by_flags() {
 	quietly docker run -d --name "$project-$1" --label $project --network "$2" --read-only \
-		--health-interval 1s -v "$work/flags:/flags:ro" "$TIDELOCK_IMAGE" "${@:3}"
+		--health-interval 1s -e RAFT_INSECURE=true -v "$work/flags:/flags:ro" "$TIDELOCK_IMAGE" "${@:3}"
 }
 is_healthy() { prints '^healthy$' docker inspect --format '{{.State.Health.Status}}' "$project-$1"; }
 
@@ -364,6 +366,9 @@ test_flags() {
 	quietly ./tidelock certs node 1 --dir "$work/flags"
 	echo 'api-listen = :7102' >"$work/flags/node.ini"
 	chmod -R a+rX "$work/flags"
+	! docker run --rm --network none "$TIDELOCK_IMAGE" node --id 1 &>"$work/output" ||
+		fail "a node has started without TLS"
+	prints 'TLS must be required' cat "$work/output"
 	by_flags usual none node --id 1
 	by_flags tls $shared node --id 1 --listen :7001 --api-listen :7101 --data /data/other \
 		--api.tls.{cert=/flags/node-1.pem,key=/flags/node-1.key,ca=/flags/ca.pem,mode=mutual}

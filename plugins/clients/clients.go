@@ -59,29 +59,11 @@ type Server struct {
 // Serve starts a server, which runs until Close. A service that implements core.Describer lets
 // clients name arguments; one that implements core.Guard is the default of Clients.Guard.
 func Serve(c Config, service core.Service) (*Server, error) {
-	if len(c.APIs) == 0 {
-		for _, p := range plugins.List(plugins.API) {
-			c.APIs = append(c.APIs, API{Name: p.Name})
-		}
-	}
-	if c.Env.Clients == nil {
-		c.Env.Clients = new(plugins.Clients)
-	}
-	c.Env.Clients = new(*c.Env.Clients) // the defaults must not change the caller's
-	c.Env.Clients.Budget = cmp.Or(c.Env.Clients.Budget, core.NewBudget(0))
-	if c.Env.Clients.MaxConns <= 0 {
-		c.Env.Clients.MaxConns = DefaultMaxConns(MaxFiles())
-	}
+	c = c.withDefaults()
 	if g, ok := service.(core.Guard); ok && c.Env.Clients.Guard == nil {
 		c.Env.Clients.Guard = g
 	}
 	c.Env.Clients.Budget.ShareBy(c.Env.Clients.Guard)
-	if c.Env.Log == nil {
-		c.Env.Log = slog.New(slog.DiscardHandler)
-	}
-	if c.Open == nil {
-		c.Open = net.Listen
-	}
 	s := &Server{config: c}
 	shared, err := s.listen(c.Listen)
 	for i := 0; err == nil && i < len(c.APIs); i++ {
@@ -100,6 +82,27 @@ func Serve(c Config, service core.Service) (*Server, error) {
 		p.Start()
 	}
 	return s, nil
+}
+
+// withDefaults returns a copy with the defaults, and with its own Env.Clients.
+func (c Config) withDefaults() Config {
+	if len(c.APIs) == 0 {
+		for _, p := range plugins.List(plugins.API) {
+			c.APIs = append(c.APIs, API{Name: p.Name})
+		}
+	}
+	c.Env.Clients = new(*cmp.Or(c.Env.Clients, new(plugins.Clients)))
+	c.Env.Clients.Budget = cmp.Or(c.Env.Clients.Budget, core.NewBudget(0))
+	if c.Env.Clients.MaxConns <= 0 {
+		c.Env.Clients.MaxConns = DefaultMaxConns(MaxFiles())
+	}
+	if c.Env.Log == nil {
+		c.Env.Log = slog.New(slog.DiscardHandler)
+	}
+	if c.Open == nil {
+		c.Open = net.Listen
+	}
+	return c
 }
 
 func (s *Server) listen(address string) (*port.Port, error) {

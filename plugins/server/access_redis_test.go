@@ -3,6 +3,7 @@ package server
 import (
 	"crypto/tls"
 	"io"
+	"net"
 	"regexp"
 	"strings"
 	"testing"
@@ -19,7 +20,12 @@ type redisLines string
 
 // redis logs in, sends commands, and returns all replies.
 func (v *visitor) redis(lines redisLines) string {
-	link := must(tls.Dial("tcp", v.address, v.tls))
+	link := must(net.Dial("tcp", v.address))
+	if v.tls != nil {
+		c := v.tls.Clone()
+		c.ServerName, _, _ = net.SplitHostPort(v.address)
+		link = tls.Client(link, c)
+	}
 	defer link.Close()
 	_ = link.SetDeadline(time.Now().Add(time.Minute))
 	login := "*0\r\n"

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -239,7 +240,8 @@ func (v *visitor) tryRoutes(user string, hasNative bool) {
 type visitor struct {
 	t               *testing.T
 	address, header string
-	tls             *tls.Config
+	scheme          string
+	tls             *tls.Config // nil: plain text
 	from            *core.Credentials
 	http            *http.Client
 	grpc            *grpc.ClientConn
@@ -249,8 +251,13 @@ type visitor struct {
 func newVisitor(t *testing.T, address string, c *tls.Config, from *core.Credentials) *visitor {
 	v := &visitor{t: t, address: address, header: api.Authorization(from), tls: c, from: from}
 	v.http = &http.Client{Transport: &http.Transport{TLSClientConfig: c}, Timeout: time.Minute}
+	secured := insecure.NewCredentials()
+	v.scheme = "http://"
+	if c != nil {
+		v.scheme, secured = "https://", credentials.NewTLS(c)
+	}
 	v.grpc = must(grpc.NewClient("passthrough:///"+address, grpc.WithNoProxy(),
-		grpc.WithTransportCredentials(credentials.NewTLS(c))))
+		grpc.WithTransportCredentials(secured)))
 	config := client.Config{
 		Endpoints: []string{address}, TLS: c, Credentials: from, Timeout: time.Minute,
 		DialTimeout: time.Minute, AttemptTimeout: time.Minute,
@@ -297,7 +304,7 @@ func (v *visitor) send(route, request string) *http.Response {
 	if route == sharedRoute {
 		body = `{"token":"` + v.from.Token + `"}` + "\n" + body
 	}
-	r := must(http.NewRequest(method, "https://"+v.address+path, bytes.NewBufferString(body)))
+	r := must(http.NewRequest(method, v.scheme+v.address+path, bytes.NewBufferString(body)))
 	r.Header.Set("Raft-Timeout", "1m")
 	if v.header != "" && route != sharedRoute {
 		r.Header.Set("Authorization", v.header)

@@ -65,9 +65,14 @@ type Config struct {
 	// that had TLS at its last start needs the mode secure.Off to start without.
 	PeerTLS secure.Peers
 
-	APITLS   secure.API       // TLS for clients; default none, whatever PeerTLS is
-	Reload   <-chan os.Signal // each signal makes the node reload and log its certificates
-	Insecure bool             // let any host join by Discovery without TLS; no warnings of open ports
+	APITLS secure.API       // TLS for clients; default none, whatever PeerTLS is
+	Reload <-chan os.Signal // each signal makes the node reload and log its certificates
+
+	// Insecure lets other hosts use the ports without TLS and without a login. By default, a node
+	// does not start if other hosts reach a port, other than that of Routes, which does not require
+	// TLS. If they reach the port for clients, it serves nobody there until access control is on or
+	// APITLS requires client certificates. The program that runs the node is always served.
+	Insecure bool
 
 	Backup *archive.Schedule // automatic backups; default none
 
@@ -134,6 +139,7 @@ type Config struct {
 
 	listen        []core.Addr // where each of Transports listens; from Listen
 	isDefaultBind bool        // Bind was empty
+	needsLogin    bool        // see checkExposure; set while the node runs
 
 	problems *problems.List   // of Log, while the node runs
 	agent    *discovery.Agent // nil: the node runs without discovery
@@ -149,13 +155,16 @@ const (
 	maxClusterName    = 64      // in bytes
 )
 
-// Complete returns c with its defaults. It checks the fields, the names and options of the plugins,
-// and the script. It reads and writes no data directory. Errors: *ConfigError, and those of package
-// plugins and of the machine.
+// Complete returns c with its defaults. It checks the fields, the plugins and their options, the
+// ports and the script. It reads and writes no data directory. Errors: *ConfigError, and those of
+// package plugins and of the machine.
 func (c Config) Complete() (Config, error) {
 	c, err := c.complete()
 	if err == nil {
 		err = checkPlugins(c)
+	}
+	if err == nil {
+		_, err = c.checkExposure()
 	}
 	return c, err
 }

@@ -106,7 +106,7 @@ func (s *seeker) open() error {
 		Network: network, Names: c.Discovery.Names, Listen: c.Discovery.Listen,
 		Address: string(c.discoveryAddress()), Cluster: c.Cluster, Store: c.Store.Name,
 		Machine: c.Machine.Name, Addrs: c.peerAddresses(), API: c.clientsAt(), Zone: c.Zone,
-		IsLearner: c.Discovery.Learner, ReplaceAfter: c.Discovery.ReplaceAfter,
+		NeedsLogin: c.needsLogin, IsLearner: c.Discovery.Learner, ReplaceAfter: c.Discovery.ReplaceAfter,
 		RemoveAfter: c.Development.RemoveAfter, ID: c.ID, Path: c.Dir, FS: c.fs(), Log: c.Log,
 	})
 	return err
@@ -175,7 +175,7 @@ func (p *parts) attend() (stop func()) {
 		},
 		Confirm: p.cluster.CatchUp, Change: p.changeMembers, Audit: p.guard.Audit,
 		RecordFormed: p.records.RecordFormed, RecordRemoval: p.removed, IsRemoved: p.cluster.IsRemoved,
-		End: p.end, Clock: p.clock, Log: p.config.Log,
+		AddAdmin: p.guard.AddAdmin, End: p.end, Clock: p.clock, Log: p.config.Log,
 	}
 	return background.Go(func(ctx context.Context) { p.config.agent.Attend(ctx, n) })
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
 )
@@ -16,14 +17,20 @@ import (
 // ErrClusterExists is returned by Init if a node has data. Nothing was changed.
 var ErrClusterExists = discovery.ErrHasData
 
+// ErrNotFormed is returned by Init if the nodes are not ready to form a cluster. Nothing was
+// changed.
+var ErrNotFormed = discovery.ErrNotReady
+
 // Init forms a new cluster of the nodes that wait with Discovery, and returns its members once they
 // serve clients. c is the Config of any of the nodes. Without Discovery.Names, Init asks the node
-// on this host for them.
+// on this host for them. If other hosts reach a node's port for clients, Init adds the user admin
+// and turns access control on, unless the node has Insecure or requires client certificates; see
+// Discovery.SaveToken.
 //
 // Call Init once in the life of a cluster, and never as part of a start: nodes whose volumes are
 // not mounted look like new ones. Init refuses unless at least three nodes wait, every address
-// answers, and no node has data. Errors: *ConfigError, ErrClusterExists, that of ctx, and others
-// whose text says whether the cluster may still form.
+// answers, and no node has data. Errors: *ConfigError, ErrClusterExists, ErrNotFormed and that
+// of SaveToken; after any other, the cluster may still form.
 func Init(ctx context.Context, c Config) ([]core.DiscoveredNode, error) {
 	init, _, err := c.initConfig()
 	if err != nil {
@@ -72,6 +79,12 @@ func (c Config) initConfig() (init discovery.InitConfig, path string, _ error) {
 	init.Cluster, init.Local = c.Cluster, net.JoinHostPort(host, port)
 	if !asksLocalNode {
 		init.Names = c.Discovery.Names
+	}
+	if save := c.Discovery.SaveToken; save != nil {
+		init.NewToken = func() ([]byte, error) {
+			secret, token := access.NewToken(access.FirstAdmin, 0)
+			return token.Hash, save(secret)
+		}
 	}
 	init.Network, err = c.discoveryNetwork()
 	return init, c.Dir, err

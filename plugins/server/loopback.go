@@ -45,8 +45,8 @@ func (c Config) checkDiscoverable(m hosts.Machine) error {
 		return nil
 	}
 	remote := slices.IndexFunc(c.Discovery.Names, func(name string) bool {
-		isLocal, isKnown := c.isLocalOnly(name) // a node with data starts without DNS
-		return isKnown && !isLocal
+		isLocal, err := c.exposure().IsLocal(name) // a node with data starts without DNS
+		return err == nil && !isLocal
 	})
 	if remote < 0 {
 		return nil

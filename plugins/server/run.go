@@ -47,6 +47,9 @@ func run(ctx context.Context, c Config, started func(core.Host, string)) error {
 	if err := cmp.Or(checkPlugins(c), c.checkListeners()); err != nil {
 		return err
 	}
+	if c.needsLogin, err = c.checkExposure(); err != nil {
+		return err
+	}
 	w := newWaiting(&c)
 	s := &seeker{config: c, waiting: w, started: started}
 	for again := true; again; {
@@ -143,7 +146,7 @@ func checkPlugins(c Config) error {
 		return err
 	}
 	if c.discovers() {
-		if err := c.checkDiscoveryAccess(); err != nil {
+		if _, err := c.discoveryNetwork(); err != nil {
 			return err
 		}
 	}

@@ -108,6 +108,7 @@ func (p *parts) guardConfig(below core.Service) guard.Config {
 		Directory: p.cluster.Directory, MachineOf: p.contractOf,
 		Dir: c.Dir, Clock: p.clock, Log: c.Log, Issuers: p.issuers, UserOf: c.Development.UserOf,
 		UnsignedRoutes: c.Development.UnsignedRoutes,
+		NeedsLogin:     c.needsLogin, WhoNeedsLogin: p.whoNeedsLogin,
 		IsOpen: func(address string) bool {
 			s := p.served.Load()
 			return s == nil || s.IsOpen(address)

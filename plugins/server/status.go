@@ -49,6 +49,9 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 		p.replicas.AddLastTime(&s.Groups[i])
 	}
 	p.addRoutes(&s)
+	if p.guard != nil && r == p.replicas.Default() {
+		p.guard.AddClosed(&s)
+	}
 	p.addDiscovery(&s)
 	for i := range s.Peers {
 		peer := &s.Peers[i]

@@ -32,7 +32,8 @@ func credentialFlags() []cli.Flag {
 		},
 		&cli.StringFlag{
 			Name: "token-file", EnvVars: []string{"RAFT_TOKEN_FILE"},
-			Usage: "`FILE` with a token or a JWT, instead of --user; or set RAFT_TOKEN",
+			Usage: "`FILE` with a token or a JWT, instead of --user; - is standard input; or set " +
+				"RAFT_TOKEN",
 		},
 	}
 }
@@ -46,6 +47,13 @@ func (o *Options) useCredentials(c *cli.Context, saved core.Credentials) error {
 
 // sendCredentials is useCredentials for credentials that are already chosen.
 func (o *Options) sendCredentials(c *cli.Context, who Context) error {
+	if who.TokenFile == "-" {
+		token, err := ReadSecret(o.In)
+		if err != nil {
+			return exit.Usagef("--token-file -: %w", err)
+		}
+		who = Context{Token: token}
+	}
 	o.who = who
 	credentials, err := readCredentials(c, who)
 	if err != nil || credentials == (core.Credentials{}) {

@@ -25,7 +25,7 @@ import (
 //  2. the context that --context names;
 //  3. nothing, if there are --endpoints: the secrets of a context are not for another cluster;
 //  4. the current context;
-//  5. the configuration file of a node on this host.
+//  5. the configuration file of a node on this host, and the token that init has left beside it.
 //
 // It returns the secrets of the context, and a name for the source, which is empty without one.
 func (o *Options) useDefaults(c *cli.Context) (secrets core.Credentials, source string, err error) {
@@ -60,6 +60,7 @@ func (o *Options) useOwnDefaults(
 	var from Context
 	if name = cmp.Or(name, all.Current); name == "" {
 		from, source = o.localNode(), o.Files.Node
+		from.TokenFile = o.localToken(c)
 	} else if from, err = all.Find(name); err != nil {
 		return secrets, "", err
 	} else {
@@ -161,4 +162,18 @@ func (o Options) localNode() Context {
 		x.Endpoints = strings.Join(node.Endpoints, ",")
 	}
 	return x
+}
+
+// localToken returns the file in which init has saved the admin's token, if this process may read
+// it. A client certificate is a login of its own, which a token would override.
+func (o Options) localToken(c *cli.Context) string {
+	if o.Files.Node == "" || isGiven(c, "tls.cert") {
+		return ""
+	}
+	file, err := os.Open(configfile.TokenPath(o.Files.Node))
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
+	return file.Name()
 }

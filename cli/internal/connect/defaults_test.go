@@ -9,8 +9,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/config/configfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/transport/secure/securetest"
 )
 
 // TestOnlyDefaultEndpointsAreGuesses: status leaves out guesses that do not answer.
@@ -42,6 +44,47 @@ func TestOnlyDefaultEndpointsAreGuesses(t *testing.T) {
 		code := program.Run(t.Context(), env.Streams, probe, strings.Fields("probe "+c.flags))
 		if code != exit.OK || got.isGuessed != c.want {
 			t.Errorf("%+v: got %d, guessed %t", c, code, got.isGuessed)
+		}
+	}
+}
+
+func TestTokenOfInitGoesOnlyToTheClusterOfItsFile(t *testing.T) {
+	node := filepath.Join(t.TempDir(), "node.ini")
+	for path, text := range map[string]string{
+		node: "discover = db\n", configfile.TokenPath(node): "of-init\n",
+	} {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	certificate, err := securetest.New(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	ann, err := certificate.Client("ann")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for flags, want := range map[string]string{
+		"":                "of-init",
+		"--token-file -":  "of-input",
+		"--endpoints a:1": "",
+		"--context none":  "",
+		"--tls.cert " + ann.Cert + " --tls.key " + ann.Key: "",
+	} {
+		env := Env{Streams: program.Streams{
+			In: strings.NewReader("of-input\n"), Out: io.Discard, Err: t.Output(),
+			Files: program.Files{Node: node},
+		}}
+		got := ""
+		probe := &cli.Command{Name: "probe", Flags: Flags()}
+		probe.Action = Action(env, 0, 0, func(_ *cli.Context, o Options) error {
+			got = o.Credentials.Key().Token
+			return nil
+		})
+		code := program.Run(t.Context(), env.Streams, probe, strings.Fields("probe "+flags))
+		if code != exit.OK || got != want {
+			t.Errorf("%q: got code %d and the token %q, want %q", flags, code, got, want)
 		}
 	}
 }

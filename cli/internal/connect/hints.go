@@ -62,6 +62,9 @@ func (a *advice) useDefaults(c *cli.Context, name string, from Context) {
 		a.defaults = tlsWords(way.TLSFlags(func(flag string) bool {
 			return isOff || flag != "tls" && isGiven(c, flag)
 		}))
+		if path := from.without(c).TokenFile; path != "" {
+			a.defaults = append(a.defaults, "--token-file="+path)
+		}
 	case !isGiven(c, "context"):
 		a.defaults = []string{"--context=" + name}
 	}

@@ -152,13 +152,23 @@ other_hosts /var/tmp/new
 prints '^OK cluster=tidelock nodes=3' raft-node init --config $config
 eventually prints '^node [0-9] (leads|follows)' unit StatusText
 eventually prints '^3 voters' raft-client cluster status
+prints '^root 600$' stat -c '%U %a' $config.admin-token
+! runuser -u nobody raft-client get greeting 2>/dev/null || fail "a stranger has read"
 prints "^$pid$" unit MainPID
 pass "init forms a cluster, which raft-client finds in the file: $(unit StatusText)"
 
 systemctl stop tidelock host2 host3
 rm -r /var/lib/tidelock/node?
 mv /var/lib/tidelock/single /var/lib/tidelock/node1
+rm $config.admin-token
 systemctl start tidelock
+eventually prints 'access recover' unit StatusText
+quietly runuser -u tidelock tidelock access recover /var/lib/tidelock/node1
+way=(--token-file /var/lib/tidelock/node1/recovery-token --endpoints 127.0.0.1:8101
+	--tls.ca /etc/tidelock/ca.pem --tls.name 127.0.0.2)
+quietly tidelock user add admin --role admin --password correct-horse "${way[@]}"
+quietly tidelock access enable "${way[@]}"
+export RAFT_USER=admin RAFT_PASSWORD=correct-horse
 other_hosts /var/tmp/grown
 eventually prints '^3 voters' raft-client cluster status
 prints '^earlier$' raft-client get greeting

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"net"
 	"slices"
-	"strings"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -183,8 +181,8 @@ func (v *View) fitStep(s Step) Step {
 		return v.startEmptyAsUsual(s)
 	case s.Act == actStart && slices.Contains(s.Flags, "--join"):
 		return start(id)
-	case slices.ContainsFunc(s.Flags, func(f string) bool { return strings.HasPrefix(f, tlsPrefix) }):
-		return v.fitTLS(s)
+	case slices.Contains(s.Fill, "CERT"):
+		s.Text += ", with the certificate that all nodes share (tidelock certs node --shared)"
 	case !slices.Contains(s.Fill, "DIR") || s.Act == actDeleteAside:
 		return s
 	case len(s.Nodes) == 1 && v.dirOf(id) != "":
@@ -197,33 +195,6 @@ func (v *View) fitStep(s Step) Step {
 		s.Text += ", " + dirHint
 	}
 	return s
-}
-
-// fitTLS returns a step that changes the TLS between nodes with discovery. They need the shared
-// certificate, and accept peers without one only on loopback or with --insecure.
-func (v *View) fitTLS(s Step) Step {
-	if slices.Contains(s.Fill, "CERT") {
-		s.Text += ", with the certificate that all nodes share (tidelock certs node --shared)"
-	}
-	needsInsecure := slices.ContainsFunc(s.Nodes, func(id core.NodeID) bool {
-		r := v.find(id)
-		return r != nil && r.Group != nil && !r.Node.Status.Insecure && (r.servesOtherHosts() ||
-			slices.ContainsFunc(r.Node.Status.PeerPorts, func(p core.PeerPort) bool { return p.Exposed }))
-	})
-	if needsInsecure && slices.Contains(s.Flags, "optional") {
-		s.Flags = append(slices.Clip(s.Flags), "--insecure")
-	}
-	return s
-}
-
-// servesOtherHosts reports whether a node with discovery takes clients from other hosts.
-func (r *Replica) servesOtherHosts() bool {
-	d := r.Node.discovery()
-	if d == nil {
-		return false
-	}
-	host, _, ok := splitAddress(d.API)
-	return ok && host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
 // startEmptyAsUsual returns a step of actStartEmpty for a node that finds the members by itself.

@@ -107,18 +107,13 @@ func TestWhyTellsStatesOfTLSApart(t *testing.T) {
 			withCertificates(w, year, 3)
 			listening(w, "optional", false, 3)
 			cut(w, 1, 3, "dial: i/o timeout", "dial: i/o timeout")
-		}, "partition[1 3] tls_optional[3]", "first give certificates to nodes 1 and 2"},
+		}, "partition[1 3]", ""},
 		"foreign certificate in the mode optional": {func(w []Node) {
 			withCertificates(w, year, 1, 3)
 			listening(w, "optional", false, 1, 3)
 			cut(w, 1, 3, foreign, foreign)
-		}, "wrong_certificate[3] tls_optional[1 3]", "refuse each other's certificates"},
-		"open ports": {func(w []Node) {
-			listening(w, "off", true, 1, 2, 3)
-			w[1].Status.Insecure = true
-		}, "open_peer_port[1 3]", "node 3 accepts peers without a certificate at h:3"},
-		"ports of this machine": {func(w []Node) { listening(w, "off", false, 1, 2, 3) }, "", ""},
-		"ports with TLS":        {func(w []Node) { listening(w, "required", true, 1, 2, 3) }, "", ""},
+		}, "wrong_certificate[3]", "refuse each other's certificates"},
+		"ports with TLS": {func(w []Node) { listening(w, "required", true, 1, 2, 3) }, "", ""},
 	})
 }
 

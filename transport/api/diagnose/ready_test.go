@@ -32,6 +32,9 @@ func TestEachReasonOfAReplicaHasAFinding(t *testing.T) {
 			if code == core.UnreadyOldMember && cause == "not_ready" {
 				cause = "version_skew"
 			}
+			if code == core.UnreadyClosed && cause == "not_ready" {
+				cause, g.Unready = "access_off", "is closed"
+			}
 			v := NewView(h.nodes)
 			v.setCensus(&h.Census)
 			if list, text := adviceOn(v, cause); !strings.Contains(text, g.Unready) ||

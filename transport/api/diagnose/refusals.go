@@ -201,7 +201,7 @@ func refused(v *View) (list []Finding) {
 		var who []string
 		isPeerPort := false
 		for _, n := range v.refusers() {
-			if n.outcome() != kind {
+			if n.outcome() != kind || n.isClosed() {
 				continue
 			}
 			isPeerPort = isPeerPort || n.mayBeForPeers()

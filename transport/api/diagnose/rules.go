@@ -7,7 +7,8 @@ type rule func(*View) []Finding
 
 // nodeRules check the nodes and the default machine. The most severe come first.
 var nodeRules = []rule{
-	startsWithoutRoom, loading, cannotGrow, refused, notAsked, waitingNodes, forming,
+	startsWithoutRoom, loading, cannotGrow, closedNodes, idleIssuers, refused, notAsked,
+	waitingNodes, forming,
 	each((*View).all, olderCopy), each((*View).answered, unconfirmed),
 	besideOldMember, refusedRaise,
 	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
@@ -29,7 +30,7 @@ var nodeRules = []rule{
 	lostBackups, sharedBackups, archiveLags, notRestored,
 	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
 	failedTimers, skippedTimes, stalledSchedule, keysLow,
-	openPeerPorts, optionalTLS, sharedServices,
+	sharedServices,
 	differentHosts, closedRoutes, hostsWithoutMachine, missingWebhooks, failingWebhooks,
 	refusedVisitors,
 	issuerKeys, differentIssuers, missingZones,

@@ -29,7 +29,7 @@ func TestMembersMustAgreeInIssuersAndHaveZonesAlike(t *testing.T) {
 	} {
 		nodes, got := healthyNodes(), ""
 		for i, n := range nodes {
-			n.Status.Issuers, n.Status.Zone = c.issuers[i], c.zones[i]
+			n.Status.Issuers, n.Status.Zone, n.Status.Access = c.issuers[i], c.zones[i], true
 		}
 		findings := NewView(nodes).checkedFindings()
 		for _, f := range findings {

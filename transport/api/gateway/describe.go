@@ -34,7 +34,7 @@ func (g *Gateway) DescribeFor(ctx context.Context) (core.Description, error) {
 	if g.isAlone() {
 		return core.Description{}, errAlone()
 	}
-	if err := g.awaitPassword(ctx); err != nil {
+	if err := g.admit(ctx); err != nil {
 		return core.Description{}, err
 	}
 	next := &description{asked: time.Now()}

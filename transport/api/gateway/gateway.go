@@ -37,6 +37,7 @@ type Gateway struct {
 	turn        atomic.Uint64 // round-robin counter for reads
 	description atomic.Pointer[description]
 	isLeaving   atomic.Bool
+	needsLogin  atomic.Bool // see RequireLogin
 	restored    chan struct{}
 }
 
@@ -90,9 +91,12 @@ func (g routed) Submit(requests []core.Request) {
 	v, all := g.view.Load(), g.hostView()
 	for _, r := range requests {
 		route := client.Route{FirstHistory: true}
-		switch err := cmp.Or(v.split, g.refusalOf(&r)); {
+		switch err, f := cmp.Or(v.split, g.closedRefusal(), g.refusalOf(&r)), g.wouldClose(&r); {
 		case err != nil:
 			r.Caller.Replied(r.Token, core.Reply{Err: err})
+			continue
+		case f != nil:
+			r.Caller.Replied(r.Token, core.Reply{Result: core.Result{Failure: f}})
 			continue
 		case r.Node != 0:
 			if route.Only = cmp.Or(all.addresses[r.Node], v.addresses[r.Node]); route.Only == "" {
@@ -144,6 +148,7 @@ func isSpread(r *core.Request) bool {
 // Unreached then says so.
 func (g *Gateway) Status() core.NodeStatus {
 	status := ofGateway(g.view.Load().best.status)
+	g.addClosed(&status)
 	if g.isLeaving.Load() {
 		status.Groups, status.Unreached = nil, ""
 	}
@@ -152,7 +157,7 @@ func (g *Gateway) Status() core.NodeStatus {
 
 // StatusFor implements core.Guard. It asks the node of Status, and the others if that fails.
 func (g *Gateway) StatusFor(ctx context.Context) (core.NodeStatus, error) {
-	if err := g.awaitPassword(ctx); err != nil {
+	if err := g.admit(ctx); err != nil {
 		return core.NodeStatus{}, err
 	}
 	from := core.CredentialsOf(ctx)
@@ -175,12 +180,12 @@ func ofGateway(s core.NodeStatus) core.NodeStatus {
 // Authorize implements core.Guard.
 func (g *Gateway) Authorize(ctx context.Context, a core.Action) error {
 	switch isAlone := g.isAlone(); {
-	case isAlone && g.hostView().reach.isOpen: // as the client would answer after its wait
-		return nil
+	case isAlone && g.hostView().reach.isOpen && !g.isClosed():
+		return nil // as the client would answer after its wait
 	case isAlone:
 		return errAlone()
 	}
-	if err := g.awaitPassword(ctx); err != nil {
+	if err := g.admit(ctx); err != nil {
 		return err
 	}
 	return g.client.Guard().Authorize(ctx, a)

@@ -92,11 +92,11 @@ func (g *Gateway) submitWithPassword(r core.Request) {
 	})
 }
 
-// awaitPassword returns nil if the credentials of ctx may be passed on.
-func (g *Gateway) awaitPassword(ctx context.Context) error {
+// admit returns nil if a request with the credentials of ctx may be passed on.
+func (g *Gateway) admit(ctx context.Context) error {
 	from := core.CredentialsOf(ctx)
-	if !g.hasPassword(from) {
-		return nil
+	if err := g.closedRefusal(); err != nil || !g.hasPassword(from) {
+		return err
 	}
 	checked := make(chan error, 1)
 	g.passwords.check(from, 0, func(err error) { checked <- err })

@@ -145,6 +145,7 @@ func (c *conn) relayStatus(ctx context.Context, own *core.ClientsStatus) (reply 
 func publicPart(s *core.NodeStatus) core.NodeStatus {
 	public := core.NodeStatus{
 		Node: s.Node, Cluster: s.Cluster, ClusterName: s.ClusterName, History: s.History, Access: true,
+		Closed: s.Closed,
 	}
 	if s.Disk != nil {
 		public.Disk = &core.DiskStatus{State: s.Disk.State}
@@ -214,4 +215,4 @@ func computedOnce(compute func() *encodedStatus) func() *encodedStatus {
 }
 
 // isGuarded reports whether the guard has to allow a client to read a status.
-func (c *conn) isGuarded(s *encodedStatus) bool { return s.Access && c.guard != nil }
+func (c *conn) isGuarded(s *encodedStatus) bool { return (s.Access || s.Closed) && c.guard != nil }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os/signal"
 	"slices"
 	"strings"
@@ -25,7 +26,9 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/sleep"
+	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
+	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // Options are the options of the command.
@@ -54,6 +57,9 @@ func New(env connect.Env) *cli.Command {
 		Flags: append(slices.DeleteFunc(connect.MachineFlags(), isTarget),
 			&cli.StringFlag{Name: "bind", Value: defaults.Bind, EnvVars: []string{"RAFT_BIND"},
 				Usage: "`HOST` on which the three nodes listen for clients"},
+			&cli.BoolFlag{Name: "insecure", EnvVars: []string{"RAFT_INSECURE"}, DisableDefaultText: true,
+				Category: program.Connection,
+				Usage:    "allow a --bind that other hosts reach; any of them may then do everything"},
 			&cli.IntFlag{Name: "port", DefaultText: "8101, if it is free",
 				Usage: "`PORT` of node 1 for clients; nodes 2 and 3 use the next two"},
 			&cli.StringFlag{Name: "transport", Value: devcluster.MemoryTransport,
@@ -74,6 +80,7 @@ func New(env connect.Env) *cli.Command {
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, common connect.Options) error {
 			o := Options{Options: common, IsLive: isLive(c), Write: c.Bool("write")}
 			o.Script, o.Bind, o.Port = c.Args().First(), c.String("bind"), c.Int("port")
+			o.Insecure = c.Bool("insecure")
 			if highest := 1<<16 - devcluster.Size; o.Port < 0 || o.Port > highest {
 				return exit.Usagef("--port must be from 1 to %d, got %d", highest, o.Port)
 			}
@@ -152,6 +159,11 @@ func run(ctx context.Context, o Options) (err error) {
 		}
 	}
 	if !o.IsLive {
+		rule := clients.Exposure{Insecure: o.Insecure}
+		if _, err := rule.NeedsLogin(net.JoinHostPort(o.Bind, "PORT"), secure.Off); err != nil {
+			return exit.Usagef("--bind: %w, and dev has none; let any host do everything with "+
+				"--insecure", err)
+		}
 		if s.cluster, err = devcluster.Start(o.Config); err != nil {
 			return err
 		}

@@ -20,7 +20,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/garbage"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/monitor"
@@ -38,6 +37,7 @@ type Options struct {
 
 	log        *slog.Logger
 	security   security
+	needsLogin bool
 	newMonitor func() (*monitor.Monitor, error)
 }
 
@@ -48,7 +48,7 @@ func New(s program.Streams) *cli.Command {
 		Description: "Serves the APIs of a node on one address, and forwards requests to the nodes.\n" +
 			"It finds the leader, and retries requests that a failed node has not answered. It runs\n" +
 			"until SIGINT or SIGTERM, and then drains the requests in flight.\n\n" +
-			"  tidelock gateway --listen :8001 --nodes 1=10.0.0.1:8101,2=10.0.0.2:8102\n" +
+			"  tidelock gateway --nodes 1=127.0.0.1:8101,2=127.0.0.1:8102\n" +
 			"  tidelock gateway --config config.ini",
 		Flags:  node.GatewayFlags(),
 		Action: func(c *cli.Context) error { return supervisor.ReportingError(unattended(s, c)) },
@@ -68,16 +68,16 @@ func unattended(s program.Streams, c *cli.Context) error {
 		defer garbage.Tend(1)()
 		health := container.Announce(o.log)
 		defer health.Close()
-		watch := func(ctx context.Context, service core.Service, api *clients.Server) func() {
+		watch := func(ctx context.Context, api *clients.Server) func() {
 			health.Serving(container.Server{
 				Address: api.Addr(), TLS: filesOf(c, "api.tls"), Client: filesOf(c, "tls"),
 			}, o.APIs)
-			return o.security.watch(ctx, service, api)
+			return o.security.watch(ctx)
 		}
 		err = run(c.Context, s.In, front.Config{
 			Listen: o.Listen, Nodes: o.Nodes, APIs: o.APIs, Connections: o.Connections,
 			DrainDelay: o.DrainDelay, TLS: o.security.server, Client: o.security.clientConfig(),
-			Log: o.log, NewMonitor: o.newMonitor, Watch: watch,
+			NeedsLogin: o.needsLogin, Log: o.log, NewMonitor: o.newMonitor, Watch: watch,
 		})
 	}
 	if err == nil {
@@ -126,6 +126,8 @@ func parse(s program.Streams, c *cli.Context) (o Options, err error) {
 	log := newLogger(c.App.ErrWriter)
 	o.log = log
 	o.newMonitor = func() (*monitor.Monitor, error) { return monitored.New(c, 0, log, tail) }
-	o.security, err = loadSecurity(c, log)
+	if o.security, err = loadSecurity(c, log); err == nil {
+		o.needsLogin, err = node.GatewayNeedsLogin(c, o.APIs)
+	}
 	return o, err
 }

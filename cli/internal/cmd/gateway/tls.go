@@ -12,24 +12,21 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/sleep"
-	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/transport/client"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
 // security has the credentials of both sides of the gateway.
 type security struct {
-	api      secure.API
-	server   *secure.Server // for clients; nil: no TLS
-	dialer   *secure.Dialer // for connections to nodes; nil: no TLS
-	insecure bool
-	log      *slog.Logger
+	api    secure.API
+	server *secure.Server // for clients; nil: no TLS
+	dialer *secure.Dialer // for connections to nodes; nil: no TLS
+	log    *slog.Logger
 }
 
 // loadSecurity reads the files that the flags name.
 func loadSecurity(c *cli.Context, log *slog.Logger) (s security, err error) {
-	s = security{api: tlsflags.API(c), insecure: c.Bool("insecure"), log: log}
+	s = security{api: tlsflags.API(c), log: log}
 	if s.server, err = s.api.Load(log); err != nil {
 		return s, exit.Usagef("TLS for clients: %w", err)
 	}
@@ -45,15 +42,11 @@ func (s security) clientConfig() (c client.Config) {
 	return c
 }
 
-// watch handles SIGHUP, and warns of certificates and of missing access control, until ctx ends.
-// wait waits for that.
-func (s security) watch(ctx context.Context, c core.Service, api *clients.Server) (wait func()) {
+// watch handles SIGHUP, and warns of certificates, until ctx ends. wait waits for that.
+func (s security) watch(ctx context.Context) (wait func()) {
 	var running sync.WaitGroup
 	hangups := program.Hangups()
 	running.Go(func() { secure.Watch(ctx, s.log, hangups, s.reload) })
-	if !s.insecure {
-		running.Go(func() { warnIfOpen(ctx, c, api) })
-	}
 	return running.Wait
 }
 
@@ -68,19 +61,4 @@ func (s security) reload(now time.Time) []core.CertificateStatus {
 		list = append(list, s.dialer.Inspect(now)...)
 	}
 	return list
-}
-
-// warnIfOpen waits until a node says whether the cluster has access control.
-func warnIfOpen(ctx context.Context, c core.Service, api *clients.Server) {
-	for {
-		if status := c.Status(); len(status.Groups) > 0 {
-			if !status.Access {
-				api.WarnIfExposed()
-			}
-			return
-		}
-		if sleep.For(ctx, time.Second) != nil {
-			return
-		}
-	}
 }

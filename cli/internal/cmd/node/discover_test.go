@@ -52,15 +52,15 @@ func TestDiscoveryThatIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		return fmt.Sprintf(" --advertise a --transport.tls.cert %s --transport.tls.key %s "+
-			"--transport.tls.ca %s", f.Cert, f.Key, f.CA)
+			"--transport.tls.ca %s --api.tls.cert %[1]s --api.tls.key %[2]s", f.Cert, f.Key, f.CA)
 	}
 	const remote, local = "--discover 10.0.0.1", "--discover 127.0.0.1"
 	for line, want := range map[string]string{
 		remote + tls(authority.Shared()): "",
-		remote + " --advertise a":        "--discover needs TLS between nodes",
+		remote + " --advertise a":        "other hosts reach 0.0.0.0:9001 and 0.0.0.0:8101",
 		remote + tls(authority.Node(1)):  "needs the certificate that all nodes share",
 
-		remote + tls(authority.Shared()) + " --transport.tls.mode optional": "needs TLS",
+		remote + tls(authority.Shared()) + " --transport.tls.mode optional": "without the mode optional",
 
 		remote + " --insecure --bind 127.0.0.1":      "10.0.0.1:9000 cannot reach it",
 		remote + " --insecure --advertise localhost": "which is loopback",

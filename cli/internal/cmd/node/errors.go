@@ -86,7 +86,7 @@ var flagNames = map[server.Field]string{
 	"PeerTLS.CA": "transport.tls.ca", "PeerTLS.Mode": "transport.tls.mode",
 	"Discovery.Names": "discover", "Discovery.Listen": "discover-listen", "Insecure": "insecure",
 	"Discovery.Learner": "learner", "Discovery.ReplaceAfter": "replace-after",
-	"Routes.Listen": "routes.listen",
+	"Routes.Listen": "routes.listen", "APITLS.Cert": "api.tls.cert", "APITLS.Key": "api.tls.key",
 }
 
 func flagOf(f server.Field) string { return "--" + flagNames[f] }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/config/tlsflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 )
@@ -45,9 +47,6 @@ func GatewayFlags() []cli.Flag {
 		}, name)
 	})
 	for _, f := range shared {
-		if insecure, ok := f.(*cli.BoolFlag); ok && insecure.Name == "insecure" { // no host joins here
-			insecure.Usage = "do not warn about ports without access control or TLS"
-		}
 		if slices.Contains([]string{"config", "api", "api-connections"}, f.Names()[0]) {
 			program.Flags("", f) // their headings are those of a node
 		}
@@ -74,6 +73,19 @@ func ConfigureGateway(c *cli.Context) (chosen []clients.API, err error) {
 		chosen = append(chosen, clients.API(api))
 	}
 	return chosen, nil
+}
+
+// GatewayNeedsLogin applies clients.Exposure to the ports of a gateway that is configured.
+func GatewayNeedsLogin(c *cli.Context, apis []clients.API) (bool, error) {
+	ports := clients.Config{Listen: args.Address(c.String("listen")), APIs: apis}
+	rule := clients.Exposure{Insecure: c.Bool("insecure")}
+	needsLogin, err := rule.ClientsNeedLogin(ports, tlsflags.API(c))
+	if e, ok := errors.AsType[*clients.ExposedError](err); ok {
+		return false, exit.Usagef("other hosts reach %s, so TLS must be required there. Run tidelock "+
+			"certs gateway, and set --api.tls.cert and --api.tls.key, without the mode optional; or let "+
+			"any host use the gateway in plain text with --insecure", e.Address)
+	}
+	return needsLogin, ExitError(err)
 }
 
 func applyGateway(c *cli.Context, file *configfile.File, log *slog.Logger) error {

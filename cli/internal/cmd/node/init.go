@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,13 +26,16 @@ func (o Options) initCommand() *cli.Command {
 		Description: "Run it once, on any one host, with the configuration of the node there. It\n" +
 			"refuses unless at least three nodes wait, every address answers, and no node has\n" +
 			"data. It returns when the cluster serves clients.\n\n" +
+			"If other hosts reach the nodes, it adds the user admin, saves a token of that user,\n" +
+			"and turns access control on. It does not with --insecure or --api.tls.mode mutual\n" +
+			"on the nodes.\n\n" +
 			"Never run it from a start script: nodes whose volumes are not mounted look like new\n" +
 			"ones. To begin with a backup, run tidelock restore in its place.\n\n" +
 			"  tidelock node init --config tidelock.ini\n" +
 			"  tidelock node init --discover 127.0.0.1,127.0.0.2,127.0.0.3",
 		Flags: append(Flags(), program.OutputFlag(), &cli.DurationFlag{
 			Name: "timeout", Value: initTimeout, Usage: "`TIME` to wait for the cluster to form",
-		}),
+		}, tokenFlag()),
 		Action: o.init,
 	}
 }
@@ -55,7 +59,12 @@ func (o Options) init(c *cli.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(c.Context, timeout)
 	defer cancel()
+	admin := newAdminLogin(c, o.Streams, isJSON)
+	config.Discovery.SaveToken = admin.save
 	members, err := server.Init(ctx, config)
+	if errors.Is(err, server.ErrClusterExists) || errors.Is(err, server.ErrNotFormed) {
+		admin.discard()
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return exit.WithCode(err, exit.Unavailable)
 	}
@@ -65,13 +74,15 @@ func (o Options) init(c *cli.Context) error {
 	if isJSON {
 		return json.NewEncoder(o.Out).Encode(struct {
 			Members []core.DiscoveredNode `json:"members"`
-		}{members})
+			savedToken
+		}{members, admin.saved})
 	}
-	_, err = quote.Fprintf(o.Out, "OK cluster=%s nodes=%d\n", members[0].Cluster, len(members))
+	out := admin.reportTo()
+	_, err = quote.Fprintf(out, "OK cluster=%s nodes=%d\n", members[0].Cluster, len(members))
 	for _, m := range members {
 		if err == nil {
-			_, err = quote.Fprintf(o.Out, "node %d serves clients at %s\n", m.Node, m.API)
+			_, err = quote.Fprintf(out, "node %d serves clients at %s\n", m.Node, m.API)
 		}
 	}
-	return err
+	return cmp.Or(err, admin.report())
 }

@@ -43,7 +43,7 @@ func (o Options) Command(name string) *cli.Command {
 			"  tidelock node --config tidelock.ini --discover db.example.org    (on every host)\n" +
 			"  tidelock node init --config tidelock.ini    (once, to form that cluster)\n" +
 			"  tidelock node --id 1 --peers 2,3\n" +
-			"  tidelock node --id 1 --peers 2=b:9002,3=c:9003 --bind 0.0.0.0 --advertise a:9001\n" +
+			"  tidelock node --id 1 --peers 2=b:9002,3=c:9003 --bind a --config tls.ini\n" +
 			"  tidelock node --id 1 --script bank.lua --store.wal.segment 16MiB\n" +
 			"  tidelock node --id 4 --join 1,2,3    (after tidelock cluster add 4 ADDRESS)\n" +
 			"  tidelock node --id 1 --config config.ini    (with the nodes and flags of the file)\n\n" +

@@ -249,7 +249,10 @@ func (p *plan) addGateway(c *cli.Context) error {
 	}
 	p.Gateway = append([]string{"gateway"}, words...)
 	return parse(c, node.GatewayFlags(), words, func(c *cli.Context) error {
-		_, err := node.ConfigureGateway(c)
+		apis, err := node.ConfigureGateway(c)
+		if err == nil {
+			_, err = node.GatewayNeedsLogin(c, apis)
+		}
 		p.gateway = args.Address(c.String("listen"))
 		return cmp.Or(err, p.addGatewayTLS(c))
 	})

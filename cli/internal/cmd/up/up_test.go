@@ -53,8 +53,9 @@ func run(t *testing.T, line string) (string, exit.Code) {
 func TestPlans(t *testing.T) {
 	const five = "1=:9001,:8101 2=:9002,:8102 3=:9003,:8103 4=:9004,:8104 5=:9005,:8105 :8001"
 	inDirWith(t, map[string]string{
-		"three.ini":  "base_address = 127.0.0.1\nbase_port = 9001\npersistent_state_path = state/",
-		"listed.ini": "[nodes]\n7 = 127.0.0.1:70\n9 = 127.0.0.1\n[gateway]\nlisten = :80",
+		"three.ini": "base_address = 127.0.0.1\nbase_port = 9001\npersistent_state_path = state/",
+		"listed.ini": "[nodes]\n7 = 127.0.0.1:70\n9 = 127.0.0.1\n[gateway]\nlisten = :80\n" +
+			"insecure = true",
 		"shared.ini": "data = d", "old/node1/identity.json": "", "old/node2/identity.json": "",
 		"lost/node1/identity.json": "", "lost/up.json": `{"Data":"node1","Nodes":2}`,
 		"again/up.json": `{"Flags":["--config=listed.ini"],"From":".."}`, "bad/up.json": "{",
@@ -75,7 +76,8 @@ func TestPlans(t *testing.T) {
 		{"--dir moved --election 1s --config kept.ini", ":8001$", exit.OK},
 		{"--dir old", "2=:9002,:8102 :8001", exit.OK},
 		{"--dir lost", "2=:9002,:8102 :8001", exit.OK},
-		{"--nodes 2 --base-port 10 --api-port 20 --gateway :30", "1=:11,:21 2=:12,:22 :30", exit.OK},
+		{"--nodes 2 --base-port 10 --api-port 20 --gateway :30 --insecure",
+			"1=:11,:21 2=:12,:22 :30", exit.OK},
 		{"--nodes 1 --election 150ms", "1=:9001,:8101 :8001", exit.OK},
 		{"--nodes 65", "--nodes is 65, want 1 to 64", exit.Usage},
 		{"--nodes 3 --dir old", "has the data of 2", exit.Usage},

@@ -36,7 +36,8 @@ func newAccess(env connect.Env) *cli.Command {
 			}, set(access.Enable)),
 			command(env, cli.Command{
 				Name: "disable", Usage: "turn access control off",
-				Description: "Turns access control off. Users and tokens are kept.\n\n" +
+				Description: "Turns access control off. Users and tokens are kept. It is refused if other\n" +
+					"hosts reach a node, unless that has --insecure or requires client certificates.\n\n" +
 					"  tidelock access disable --user root --password-file root.txt",
 			}, set(access.Disable)),
 			command(env, cli.Command{
@@ -47,8 +48,8 @@ func newAccess(env connect.Env) *cli.Command {
 			{
 				Name: "recover", Usage: "regain access without admin credentials", ArgsUsage: "DIR",
 				Description: "Writes a token into the data directory of a node, which may be running.\n" +
-					"For 15 minutes, that node accepts it as an admin token. Run it as the owner of\n" +
-					"DIR.\n\n" +
+					"For 15 minutes, that node accepts it as an admin token, also while it serves no\n" +
+					"client because access control is off. Run it as the owner of DIR.\n\n" +
 					"  tidelock access recover data/node1",
 				Flags: []cli.Flag{program.OutputFlag()},
 				Action: connect.LocalAction(1, func(c *cli.Context, asJSON bool) error {
@@ -93,9 +94,10 @@ func writeRecoveryToken(o connect.Options, dir string) error {
 
 // Text implements connect.Result.
 func (r recovery) Text(w io.Writer) error {
+	way := "--token-file " + quote.Path(r.File) + " --endpoints ADDRESS_OF_THIS_NODE" + r.flags
 	_, err := quote.Fprintf(w, "wrote %[1]s, which this node accepts for %.0[2]f minutes or until "+
-		"the file is removed. Next:\n  tidelock user password NAME --token-file %[3]s --endpoints "+
-		"ADDRESS_OF_THIS_NODE%[4]s\n", r.File, nodedir.RecoveryTokenTime.Minutes(), quote.Path(r.File),
-		r.flags)
+		"the file is removed. To set a password:\n  tidelock user password NAME %[3]s\n"+
+		"Or, if access control is off, turn it on:\n  tidelock user add admin --role admin %[3]s\n"+
+		"  tidelock access enable %[3]s\n", r.File, nodedir.RecoveryTokenTime.Minutes(), way)
 	return err
 }

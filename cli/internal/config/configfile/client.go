@@ -27,6 +27,10 @@ type Client struct {
 	Server    *x509.Certificate // that the node presents; nil: unknown
 }
 
+// TokenPath returns where init saves the admin's token for the cluster of a configuration file, and
+// where clients that use that file look for it.
+func TokenPath(path string) string { return path + ".admin-token" }
+
 // ReadClient reads a file for a client, which does not know the flags of nodes: it ignores all keys
 // but those that it needs. The error is exit.ErrUsage.
 func ReadClient(path string) (Client, error) {

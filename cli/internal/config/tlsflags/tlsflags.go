@@ -22,8 +22,8 @@ func Server() []cli.Flag {
 			"certificate) or optional (also serves plain text)"),
 		&cli.BoolFlag{
 			Name: "insecure", EnvVars: []string{"RAFT_INSECURE"},
-			Usage: "allow --discover without TLS, which lets any host join the cluster; also silences " +
-				"the warnings about ports without access control or TLS",
+			Usage: "serve other hosts without TLS, and without a login while access control is off; " +
+				"any of them may then read and change all data",
 		},
 	)
 }

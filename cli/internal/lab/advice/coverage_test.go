@@ -26,8 +26,8 @@ var notAdvised = map[string]string{
 	"all nodes run one program, and no script has language 6": "version_skew lost_keys",
 	"nodes raise every level by themselves":                   "not_upgraded machine_not_upgraded",
 	"all nodes share these settings": "other_machine wrong_transport tls_mismatch " +
-		"tls_optional issuers_differ zone_missing shared_zone script_mismatch",
-	"the network in memory has only addresses on loopback":          "unresolved_name open_peer_port",
+		"issuers_differ zone_missing shared_zone script_mismatch",
+	"the network in memory has only addresses on loopback":          "unresolved_name access_off",
 	"it needs a fleet; a test of package whole cures it":            "script_versions_differ",
 	"it needs old hosts; a test of package whole cures it":          "backup_url_shared",
 	"no seed deletes backups; a test of package whole cures it":     "backup_lost",

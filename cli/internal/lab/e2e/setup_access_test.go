@@ -47,6 +47,8 @@ func accessJob(s *site) {
 	h.run("raft-client user remove ann").ok()
 	h.run("raft-client log audit").is(`(?m)root .*ann`)
 
+	h.run("raft-client access disable").exits(exit.Failed, `--insecure`)
+	s.restartAll(same("--insecure"))
 	h.run("raft-client access disable").ok()
 	h.writeBy("RAFT_TOKEN= raft-client call add $n --on-machine shop")
 	h.run("raft-client access enable").ok()

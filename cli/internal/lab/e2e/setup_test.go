@@ -101,7 +101,7 @@ func newSite(t *testing.T, dir string) *site {
 	}
 	s.awaitLife()
 	s.hosts[1].run("raft-node init --config %s", configFile).is(`^OK cluster=tidelock nodes=4\n`)
-	s.enableAccess(s.hosts[2])
+	s.addRoot(s.hosts[1])
 	s.assignParts()
 	s.desk.run("raft-client put greeting hello").ok()
 	s.desk.run("raft-client machine create shop --script shop.lua").ok()
@@ -134,12 +134,14 @@ func (s *site) connectDesk() {
 	s.desk.run(`cp "$FILES"/* .`).ok()
 }
 
-// enableAccess turns access control on from a host, and gives the token of the admin to all
-// computers: to the hosts in their environment, and to the desk in a context.
-func (s *site) enableAccess(h *computer) {
+// addRoot adds an admin on the host of init, and gives its token to all computers: to the hosts in
+// their environment, and to the desk in a context.
+func (s *site) addRoot(h *computer) {
+	s.hosts[2].run("raft-client put greeting stranger").exits(exit.Failed, `unauthenticated`)
+	h.run("stat -c %%a %s.admin-token", configFile).is(`^600\n`)
 	h.run("raft-client user add root --role admin --no-password").ok()
 	s.token = h.run("raft-client token create root").ok()
-	h.run("raft-client access enable").ok()
+	h.run("rm %s.admin-token", configFile).ok()
 	s.desk.run("echo $TOKEN | raft-client context add prod --endpoints db.example.org:8101 " +
 		"--tls.ca certs/ca.pem --token-stdin --use").ok()
 }

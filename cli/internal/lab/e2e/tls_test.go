@@ -155,9 +155,9 @@ func TestGatewayUsesTLSOnBothSides(t *testing.T) {
 	user := tlsFlags("tls", certs, "client-ann")
 	c.Client(t, append([]string{"put", "colour", "teal"}, user...)...).Want(t, exit.OK, "OK")
 	gateway := programs.Start(t, c.Dir, "tidelock", slices.Concat(
-		[]string{"gateway", "--listen", ":0", "--nodes", c.Endpoints()},
+		[]string{"gateway", "--listen", "127.0.0.1:0", "--nodes", c.Endpoints()},
 		tlsFlags("api.tls", certs, "gateway"), user)...)
-	gateway.WaitFor(t, "no access control")
+	gateway.WaitFor(t, "gateway is running")
 	port := regexp.MustCompile(`clients=\S*(:\d+)`).FindStringSubmatch(gateway.Output())[1]
 	runCerts(t, certs, "gateway")
 	runCerts(t, certs, "client ann --days 1")

@@ -45,6 +45,8 @@ type Config struct {
 	Bind   string // host to listen on
 	Port   int    // node 1's port; the others follow; default: the usual or a free one
 
+	Insecure bool // see server.Config
+
 	Language uint32   // the script's language version; default: the newest
 	Services []string // services that the script may call; see Cluster.Respond
 
@@ -226,7 +228,7 @@ func (c *Cluster) Restart(id core.NodeID) (err error) {
 		Machine:  with(c.config.Machine, "script", c.config.Script),
 		IsCutOff: func(peer core.NodeID) bool { return !m.hears(c.members[peer]) },
 		Log:      slog.New(slog.NewTextHandler(c.log, nil)), Version: build.Version(),
-		Clock: c.clock, StoreFS: &m.disk, AllowSameVersion: true,
+		Clock: c.clock, StoreFS: &m.disk, AllowSameVersion: true, Insecure: c.config.Insecure,
 		Services: c.services.configure(c.config.Services, c.final),
 		Routes:   server.Routes{Listen: c.RoutesAddress(id)}, Webhooks: c.config.Webhooks,
 		Development: server.Development{

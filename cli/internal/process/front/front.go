@@ -35,6 +35,7 @@ type Config struct {
 	Budget      *core.Budget   // the memory for clients; default: as on a node
 	DrainDelay  time.Duration  // how long serving continues after the context ends
 	TLS         *secure.Server // for clients; default none
+	NeedsLogin  bool           // see core.NodeStatus
 	Client      client.Config  // for connections to nodes, without endpoints
 	Log         *slog.Logger
 
@@ -45,7 +46,7 @@ type Config struct {
 	// NewMonitor returns the monitor for one history.
 	NewMonitor func() (*monitor.Monitor, error)
 	// Watch, if set, starts what runs beside the server of one history until ctx ends.
-	Watch func(ctx context.Context, s core.Service, api *clients.Server) (wait func())
+	Watch func(ctx context.Context, api *clients.Server) (wait func())
 }
 
 // membersPause is the time between two looks at the members.
@@ -110,6 +111,9 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 	}
 	closeGateway := sync.OnceValue(g.Close)
 	defer func() { err = errors.Join(err, closeGateway()) }()
+	if o.NeedsLogin {
+		g.RequireLogin()
+	}
 	g.WrapMachines(monitor.Measure)
 	measured := service{monitor.Measure(g), g}
 	var served core.Service = measured
@@ -131,7 +135,7 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	if o.Watch != nil {
-		defer o.Watch(ctx, g, server)()
+		defer o.Watch(ctx, server)()
 	}
 	defer cancel()
 	o.Log.Info("gateway is running", "clients", server.Addr(), "nodes", config.Endpoints)
@@ -150,7 +154,7 @@ func serve(ctx context.Context, o Config, former []string) (members []string, er
 // logMembers logs the addresses of the members for clients whenever they change, until ctx ends or
 // the cluster is restored. It returns the last ones. It also logs when no member answers.
 func logMembers(ctx context.Context, g *gateway.Gateway, log *slog.Logger) (last []string) {
-	var unreached string
+	unreached, wasClosed := "", false
 	for tick := time.Tick(membersPause); ; {
 		var addresses []string
 		status := g.Status()
@@ -159,6 +163,11 @@ func logMembers(ctx context.Context, g *gateway.Gateway, log *slog.Logger) (last
 		}
 		unreached = status.Unreached
 		group, _ := status.Group(core.DefaultGroup)
+		isClosed := status.Closed && unreached == ""
+		if isClosed && !wasClosed {
+			log.Error(group.Unready)
+		}
+		wasClosed = isClosed
 		for _, m := range group.Members {
 			if m.API != "" {
 				addresses = append(addresses, m.API)

@@ -36,6 +36,7 @@ type Config struct {
 	API     string    // its client address
 	Zone    string
 
+	NeedsLogin   bool          // see core.NodeStatus
 	IsLearner    bool          // the node is never promoted automatically
 	ReplaceAfter time.Duration // see roster.Config
 	RemoveAfter  time.Duration // see roster.Config
@@ -222,7 +223,7 @@ func (a *Agent) describe() *description {
 	d := &description{Process: a.process, Names: c.Names, DiscoveredNode: core.DiscoveredNode{
 		Address: c.Address, State: core.DiscoveryMember, Cluster: c.Cluster, Node: c.ID,
 		Addr: c.Addrs.Advertised, API: c.API, Dir: absolute(c.Path), Zone: c.Zone, Learner: c.IsLearner,
-	}, Addresses: c.Addrs}
+	}, Addresses: c.Addrs, NeedsLogin: c.NeedsLogin}
 	if a.IsForming() {
 		d.State = core.DiscoveryForming
 	}

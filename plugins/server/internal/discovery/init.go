@@ -36,6 +36,9 @@ type InitConfig struct {
 	Names   []string // each as host:port; empty: those of the node at Local
 	Local   string   // the discovery port of a node on this host
 	Cluster string   // used with Names
+
+	// NewToken makes and saves the token of the admin, and returns its hash. nil: there is none.
+	NewToken func() ([]byte, error)
 }
 
 // Init makes the waiting node with the lowest address the founder of a new cluster, and returns the
@@ -44,7 +47,11 @@ type InitConfig struct {
 func Init(ctx context.Context, c InitConfig) ([]core.DiscoveredNode, error) {
 	client := newClient(c.Network)
 	defer client.close()
-	from, founder, err := awaitFounder(ctx, client, c)
+	from, waiting, founder, err := awaitFounder(ctx, client, c)
+	if err != nil {
+		return nil, err
+	}
+	admin, err := c.prepareAdmin(waiting)
 	if err != nil {
 		return nil, err
 	}
@@ -57,23 +64,25 @@ func Init(ctx context.Context, c InitConfig) ([]core.DiscoveredNode, error) {
 		return nil, fmt.Errorf("the node at %s may have founded the cluster; tidelock cluster why "+
 			"says whether it has: %w", founder.Address, err)
 	}
+	if err := admin.add(ctx, client); err != nil {
+		return nil, err
+	}
 	from.members = []Peer{{founded.Node, founded.Addr}}
 	return awaitFormed(ctx, client, from, founder)
 }
 
 // awaitFounder surveys the nodes until they are ready, for at most patience.
-func awaitFounder(ctx context.Context, client *client, c InitConfig) (search, *node, error) {
+func awaitFounder(
+	ctx context.Context, client *client, c InitConfig,
+) (from search, s *survey, founder *node, err error) {
 	for began := time.Now(); ; {
-		var founder *node
-		from, err := c.search(ctx, client)
-		if err == nil {
-			founder, err = chooseFounder(client.survey(ctx, from), from.cluster)
+		if from, err = c.search(ctx, client); err == nil {
+			s = client.survey(ctx, from)
+			founder, err = chooseFounder(s, from.cluster)
 		}
-		if !errors.Is(err, ErrNotReady) || time.Since(began) >= patience {
-			return from, founder, err
-		}
-		if sleep.For(ctx, waitPeriod) != nil {
-			return from, nil, err
+		if !errors.Is(err, ErrNotReady) || time.Since(began) >= patience ||
+			sleep.For(ctx, waitPeriod) != nil {
+			return from, s, founder, err
 		}
 	}
 }

@@ -50,6 +50,8 @@ type Node struct {
 	Change func(context.Context, []core.ChangeStep) error
 	// Audit adds a note to the audit trail.
 	Audit func(note string) error
+	// AddAdmin gives a new cluster its admin, and turns access control on.
+	AddAdmin func(ctx context.Context, tokenHash []byte) error
 
 	RecordFormed  func() error // clears nodedir.Identity.Forming
 	RecordRemoval func()

@@ -54,6 +54,7 @@ func openPort(a *Agent) (*port, error) {
 	mux.Handle("POST "+pathDescribe, handler(p, a.answerDescribe))
 	mux.Handle("POST "+pathJoin, handler(p, a.answerJoin))
 	mux.Handle("POST "+pathFound, handler(p, a.answerFound))
+	mux.Handle("POST "+pathAdmin, handler(p, a.answerAdmin))
 	p.server = &http.Server{
 		Handler: mux, ReadHeaderTimeout: readTime, IdleTimeout: idleTime, ConnState: p.count,
 		WriteTimeout: readTime + requestTime, MaxHeaderBytes: 8 << 10,

@@ -11,6 +11,7 @@ const (
 	pathDescribe = "/discovery/1/describe"
 	pathJoin     = "/discovery/1/join"
 	pathFound    = "/discovery/1/found"
+	pathAdmin    = "/discovery/1/admin"
 )
 
 // headerRefusal has a key of refusalCodes.
@@ -54,6 +55,8 @@ type description struct {
 	// cluster there. Only the answer to describe has them.
 	IsRestoring bool `json:"restoring,omitempty"`
 	HasRestore  bool `json:"restored,omitempty"`
+
+	NeedsLogin bool `json:"needs_login,omitempty"` // see core.NodeStatus
 
 	// IsRestored says that its directory was made from a backup, which may have had no history.
 	IsRestored bool `json:"from_backup,omitempty"`
@@ -132,4 +135,9 @@ type joinAnswer struct {
 // foundRequest is the body of found. The answer is the description of the founder.
 type foundRequest struct {
 	Process uint64 `json:"process,string"` // of the node that was chosen
+}
+
+// adminRequest is the body of admin. The answer is an empty object.
+type adminRequest struct {
+	TokenHash []byte `json:"token_hash,omitempty"` // nil: the admin gets no token
 }

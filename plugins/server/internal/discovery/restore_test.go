@@ -28,7 +28,7 @@ func hostsOfWaitingNodes(t *testing.T) (configs []RestoreConfig) {
 	}
 	for _, a := range agents {
 		a.config.Names = names
-		init := InitConfig{a.config.Network, names, a.config.Address, a.config.Cluster}
+		init := InitConfig{a.config.Network, names, a.config.Address, a.config.Cluster, nil}
 		configs = append(configs, RestoreConfig{init, a.config.Path, time.Minute, func(string) {}})
 	}
 	for _, a := range agents {

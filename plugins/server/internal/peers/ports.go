@@ -6,11 +6,10 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
-	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
-// inProcess is the transport whose addresses are only names.
-const inProcess = "memory"
+// InProcess is the transport whose addresses are only names.
+const InProcess = "memory"
 
 // port describes the port of the transport once it is open.
 func (t Transport) port(opened core.Transport) core.PeerPort {
@@ -21,7 +20,7 @@ func (t Transport) port(opened core.Transport) core.PeerPort {
 	}
 	return core.PeerPort{
 		Transport: t.Name, Addr: listen, TLS: string(t.TLS),
-		Exposed: t.Name != inProcess && isExposed(string(listen)),
+		Exposed: t.Name != InProcess && isExposed(string(listen)),
 	}
 }
 
@@ -35,22 +34,4 @@ func isExposed(address string) bool {
 		return !ip.IsLoopback()
 	}
 	return host != "localhost"
-}
-
-// warnOfOpenPorts logs the ports that accept peers without a certificate, if other hosts reach them
-// or if the node has TLS otherwise.
-func (c Config) warnOfOpenPorts(ports []core.PeerPort) {
-	for _, port := range ports {
-		log := c.Env.Log.With("transport", port.Transport, "peers", string(port.Addr))
-		switch mode := secure.Mode(port.TLS); {
-		case c.Insecure:
-		case mode == secure.Optional:
-			log.Warn("TLS between nodes is optional: anyone who reaches this address can read and " +
-				"change all data; when all nodes have certificates, remove --transport.tls.mode")
-		case mode == secure.Off && (port.Exposed || c.Coverage != ""):
-			log.Warn("no TLS between nodes: anyone who reaches this address can read and change all " +
-				"data, even with access control; set --transport.tls.cert, .key and .ca, or silence " +
-				"this with --insecure")
-		}
-	}
 }

@@ -41,13 +41,11 @@ type Config struct {
 	Coverage   nodedir.Coverage // how many of the transports have TLS
 	Records    *records.Records
 
-	Insecure bool                   // do not warn of ports without TLS
 	TraceRPC bool                   // log every message
 	IsCutOff func(core.NodeID) bool // whether to drop the messages of a peer; nil: never
 }
 
-// Open opens all transports as one, records whether they have TLS, and warns if they do not. It
-// also returns their ports.
+// Open opens all transports as one, and records whether they have TLS. It also returns their ports.
 func Open(c Config, inbox core.Inbox) (core.Transport, []core.PeerPort, error) {
 	var ports []core.PeerPort
 	transport, err := c.open(inbox, func(port core.PeerPort) { ports = append(ports, port) })
@@ -57,7 +55,6 @@ func Open(c Config, inbox core.Inbox) (core.Transport, []core.PeerPort, error) {
 	if err := c.Records.RecordTLS(c.Coverage); err != nil {
 		return nil, nil, errors.Join(err, transport.Close())
 	}
-	c.warnOfOpenPorts(ports)
 	return transport, ports, nil
 }
 

@@ -49,6 +49,9 @@ func startFlags(step core.ChangeStep, all []core.MemberStatus, as *core.NodeStat
 			command += " " + quote.Shell("--"+name) + " " + quote.Shell(value)
 		}
 	}
+	if as.Insecure {
+		command += " --insecure"
+	}
 	for _, b := range blanks(as) {
 		command += " " + b.flag
 	}

@@ -1,0 +1,130 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/config/configfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/process/container"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/files"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// toOutput is the value of --token-file that prints the token.
+const toOutput = "-"
+
+// tokenFlag returns the flag of init that says where the token goes.
+func tokenFlag() cli.Flag {
+	return &cli.StringFlag{
+		Name: "token-file", EnvVars: []string{"RAFT_TOKEN_FILE"},
+		DefaultText: "beside the configuration file; in the image, -",
+		Usage:       "new `FILE` for the token of the user admin; - prints it instead",
+	}
+}
+
+// adminLogin hands the token of a new cluster's admin to the operator.
+type adminLogin struct {
+	program.Streams
+	path   string // or toOutput
+	config string // the configuration file; empty: none
+	isJSON bool
+	saved  savedToken // zero: the cluster needs no admin
+}
+
+// savedToken is what init says of the token, in JSON.
+type savedToken struct {
+	User  string `json:"user,omitempty"`
+	File  string `json:"token_file,omitempty"`
+	Token string `json:"token,omitempty"` // if there is no file
+}
+
+// newAdminLogin chooses the place. A container has no file that its operator could keep.
+func newAdminLogin(c *cli.Context, s program.Streams, isJSON bool) *adminLogin {
+	a := &adminLogin{Streams: s, config: c.String("config"), isJSON: isJSON}
+	usual := configfile.TokenPath(cmp.Or(a.config, "tidelock"))
+	if os.Getenv(container.Variable) != "" {
+		usual = toOutput
+	}
+	a.path = cmp.Or(c.String("token-file"), usual)
+	return a
+}
+
+// save implements server.Discovery.SaveToken. It replaces no file, which may have the only token of
+// another cluster.
+func (a *adminLogin) save(token string) error {
+	write := func(w io.Writer) error {
+		_, err := fmt.Fprintln(w, token)
+		return err
+	}
+	if a.path == toOutput {
+		a.saved = savedToken{User: access.FirstAdmin, Token: token}
+		if a.isJSON {
+			return nil
+		}
+		return write(a.Out)
+	}
+	if _, err := os.Lstat(a.path); err == nil {
+		return exit.Usagef("no cluster was formed: %s exists, and may have the token of another "+
+			"cluster; move it away, or name a new file with --token-file", quote.Path(a.path))
+	}
+	if err := files.Replace(a.path, write); err != nil {
+		return exit.Usagef("no cluster was formed: %w; name another file for the admin's token with "+
+			"--token-file", err)
+	}
+	a.saved = savedToken{User: access.FirstAdmin, File: absolute(a.path)}
+	return nil
+}
+
+// discard removes the token of a cluster that was not founded.
+func (a *adminLogin) discard() {
+	if a.saved.File != "" {
+		_ = os.Remove(a.saved.File) // otherwise the next init names the file
+	}
+}
+
+// reportTo returns the stream for the result. Standard output has nothing beside a token.
+func (a *adminLogin) reportTo() io.Writer {
+	if a.saved.Token != "" {
+		return a.Err
+	}
+	return a.Out
+}
+
+// report says where the token is, and how the next command uses it.
+func (a *adminLogin) report() (err error) {
+	switch file := a.saved.File; {
+	case a.saved.Token != "":
+		_, err = fmt.Fprintf(a.Err, "access control is on; the token of the user %s is shown only "+
+			"once, so keep it, and pass it in RAFT_TOKEN\n", a.saved.User)
+	case file != "":
+		_, err = quote.Fprintf(a.Out, "access control is on; %s has the token of the user %s\n"+
+			"next: %stidelock cluster status\n", quote.Path(file), a.saved.User, a.variables())
+	}
+	return err
+}
+
+// variables returns what the environment lacks for a command to reach the cluster as the admin.
+func (a *adminLogin) variables() (text string) {
+	config := absolute(a.config)
+	if a.config != "" && config != absolute(a.Files.Node) {
+		text = "RAFT_CONFIG=" + quote.Shell(config) + " "
+	}
+	if a.config == "" || a.saved.File != configfile.TokenPath(config) {
+		text += "RAFT_TOKEN_FILE=" + quote.Shell(a.saved.File) + " "
+	}
+	return text
+}
+
+// absolute returns the absolute path, if possible.
+func absolute(path string) string {
+	full, _ := filepath.Abs(path) // empty without a working directory
+	return cmp.Or(full, path)
+}
