@@ -175,8 +175,9 @@ type NodeStatus struct {
 	PeerPorts []PeerPort `json:"peer_ports,omitempty"`
 	Insecure  bool       `json:"insecure,omitempty"` // other hosts need neither TLS nor a login
 
-	// NeedsLogin is set if other hosts reach a port for clients, where nothing but access control
-	// keeps strangers out. While that is off, the server is Closed: it refuses its clients.
+	// NeedsLogin is set if other hosts reach a port for clients, of the node or of a gateway that uses
+	// it, where nothing but access control keeps strangers out. While that is off, the server of that
+	// port is Closed: it refuses its clients.
 	NeedsLogin bool `json:"needs_login,omitempty"`
 	Closed     bool `json:"closed,omitempty"`
 

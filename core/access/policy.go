@@ -27,6 +27,10 @@ const (
 // FirstAdmin is the user that a new cluster gets if its clients need a login.
 const FirstAdmin = "admin"
 
+// GatewayMark is the token by which a gateway tells a node that its clients need a login. It is
+// refused like any wrong token.
+const GatewayMark = "gateway-needs-login"
+
 // IsBuiltIn reports whether a name is NodeUser or RecoveryUser.
 func IsBuiltIn(name string) bool { return name == NodeUser || name == RecoveryUser }
 

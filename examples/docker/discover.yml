@@ -2,8 +2,8 @@
 #
 #   export COMPOSE_FILE=examples/docker/discover.yml COMPOSE_PROJECT_NAME=db
 #   docker compose up -d
-#   docker compose exec -T node1 tidelock node init > admin.token    # once
-#   docker compose up -d node4 node5                                 # to grow
+#   docker compose exec node1 tidelock node init    # once; keep the token that it prints
+#   docker compose up -d node4 node5                # to grow
 #
 # Each node is a service, because only so does it get a named volume. The replicas of --scale would
 # share a named volume, and lose their anonymous ones with docker compose down.

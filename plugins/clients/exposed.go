@@ -79,6 +79,9 @@ func (e Exposure) ClientsNeedLogin(c Config, tls secure.API) (needsLogin bool, _
 	if tls.Enabled() {
 		mode = cmp.Or(tls.Mode, secure.Required)
 	}
+	if e.Insecure {
+		return false, nil
+	}
 	addresses, err := c.addresses()
 	for i := 0; err == nil && i < len(addresses); i++ {
 		var needs bool

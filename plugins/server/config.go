@@ -155,16 +155,13 @@ const (
 	maxClusterName    = 64      // in bytes
 )
 
-// Complete returns c with its defaults. It checks the fields, the plugins and their options, the
-// ports and the script. It reads and writes no data directory. Errors: *ConfigError, and those of
-// package plugins and of the machine.
+// Complete returns c with its defaults. It checks the fields, the names and options of the plugins,
+// and the script. It reads and writes no data directory. Errors: *ConfigError, and those of package
+// plugins and of the machine.
 func (c Config) Complete() (Config, error) {
 	c, err := c.complete()
 	if err == nil {
 		err = checkPlugins(c)
-	}
-	if err == nil {
-		_, err = c.checkExposure()
 	}
 	return c, err
 }

@@ -25,8 +25,13 @@ func (c Config) checkExposure() (needsLogin bool, _ error) {
 	rule := c.exposure()
 	var ofPeers error
 	for i, t := range c.Transports {
-		if t.Name != peers.InProcess && ofPeers == nil {
-			_, ofPeers = rule.NeedsLogin(string(c.listen[i]), betweenNodes(c.tlsOf(t).InForce()))
+		if t.Name == peers.InProcess || ofPeers != nil {
+			continue
+		}
+		_, ofPeers = rule.NeedsLogin(string(c.listen[i]), betweenNodes(c.tlsOf(t).InForce()))
+		if ofPeers != nil && lackedOption(t.Name, map[string]string{optionCert: ""}) != "" {
+			return false, mismatch("Transports", "transport %s has no TLS, and %s is not on loopback; "+
+				"let any host read and change all data with %s", t.Name, c.listen[i], Field("Insecure"))
 		}
 	}
 	if c.discovers() && ofPeers == nil && len(c.plainTransports()) == len(c.Transports) {
@@ -77,9 +82,6 @@ func (p *parts) isClosed() bool { return p.guard != nil && p.guard.IsClosed() }
 // whoNeedsLogin implements guard.Config.WhoNeedsLogin. A member that does not answer is closed when
 // it returns, so it opens nothing.
 func (p *parts) whoNeedsLogin(ctx context.Context) core.NodeID {
-	if p.config.needsLogin {
-		return p.config.ID
-	}
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	members := p.cluster.Group(core.DefaultGroup).Members

@@ -89,7 +89,7 @@ func TestPortsThatOtherHostsReachNeedTLS(t *testing.T) {
 				if insecure || mode == secure.Required || name == "discovery" && mode != secure.Off {
 					want = none // discovery requires a certificate as soon as the node has one
 				}
-				_, err := c.Complete()
+				err := c.CheckListeners()
 				if e, _ := errors.AsType[*ConfigError](err); want == none && err != nil ||
 					want != none && (e == nil || e.Field != want) {
 					t.Errorf("%s, TLS %s, insecure %v: got %v, want %q", name, mode, insecure, err, want)
@@ -209,7 +209,10 @@ func (s setting) startGateway(n *guardedNode) (string, error) {
 	if needsLogin {
 		g.RequireLogin()
 	}
-	until(n.t, "the gateway to reach the node", func() bool { return len(g.Status().Groups) > 0 })
+	until(n.t, "the gateway to reach the node", func() bool {
+		s, _ := g.Status().Group(core.DefaultGroup)
+		return s.Leader != 0 && (s.Unready == "" || s.UnreadyCause == core.UnreadyClosed)
+	})
 	c.Env.Clients = &plugins.Clients{Guard: g, History: g.History}
 	server := must(clients.Serve(c, g))
 	n.t.Cleanup(func() { _ = server.Close() })

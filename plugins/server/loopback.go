@@ -14,16 +14,20 @@ import (
 
 // CheckListeners returns a *ConfigError if the node, started on this machine, would listen only on
 // loopback while its peers on other machines expect it elsewhere. It logs a warning instead where a
-// proxy or a tunnel may be meant. It may look up names. Run makes the same check.
+// proxy or a tunnel may be meant. It also returns one for a port that lacks the TLS which
+// Config.Insecure describes. It may look up names. Run makes the same checks.
 func (c Config) CheckListeners() error {
 	c, err := c.complete()
-	if err != nil {
-		return err
+	if err == nil {
+		err = c.checkListeners()
 	}
-	return c.checkListeners()
+	if err == nil {
+		_, err = c.checkExposure()
+	}
+	return err
 }
 
-// checkListeners is CheckListeners for a complete configuration.
+// checkListeners is the first check of CheckListeners, for a complete configuration.
 func (c Config) checkListeners() error {
 	if c.discovers() {
 		return c.checkDiscoverable(hosts.System())

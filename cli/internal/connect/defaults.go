@@ -60,7 +60,7 @@ func (o *Options) useOwnDefaults(
 	var from Context
 	if name = cmp.Or(name, all.Current); name == "" {
 		from, source = o.localNode(), o.Files.Node
-		from.TokenFile = o.localToken(c)
+		from.TokenFile = o.localToken(c, from)
 	} else if from, err = all.Find(name); err != nil {
 		return secrets, "", err
 	} else {
@@ -165,9 +165,10 @@ func (o Options) localNode() Context {
 }
 
 // localToken returns the file in which init has saved the admin's token, if this process may read
-// it. A client certificate is a login of its own, which a token would override.
-func (o Options) localToken(c *cli.Context) string {
-	if o.Files.Node == "" || isGiven(c, "tls.cert") {
+// it. Only the TLS of the configuration file shows that a node is of that cluster. A client
+// certificate is a login of its own, which a token would override.
+func (o Options) localToken(c *cli.Context, node Context) string {
+	if !node.TLS || isGiven(c, "tls") && !c.Bool("tls") || isGiven(c, "tls.cert") {
 		return ""
 	}
 	file, err := os.Open(configfile.TokenPath(o.Files.Node))

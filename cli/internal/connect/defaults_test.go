@@ -49,28 +49,31 @@ func TestOnlyDefaultEndpointsAreGuesses(t *testing.T) {
 }
 
 func TestTokenOfInitGoesOnlyToTheClusterOfItsFile(t *testing.T) {
+	authority, err := securetest.New(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	own, err := authority.Shared("db")
+	if err != nil {
+		t.Fatal(err)
+	}
 	node := filepath.Join(t.TempDir(), "node.ini")
 	for path, text := range map[string]string{
-		node: "discover = db\n", configfile.TokenPath(node): "of-init\n",
+		node: "discover = db\n[api.tls]\ncert = " + own.Cert + "\nca = " + own.CA,
+
+		configfile.TokenPath(node): "of-init\n",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	certificate, err := securetest.New(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	ann, err := certificate.Client("ann")
-	if err != nil {
-		t.Fatal(err)
-	}
 	for flags, want := range map[string]string{
 		"":                "of-init",
 		"--token-file -":  "of-input",
 		"--endpoints a:1": "",
+		"--tls=false":     "",
 		"--context none":  "",
-		"--tls.cert " + ann.Cert + " --tls.key " + ann.Key: "",
+		"--tls.cert " + own.Cert + " --tls.key " + own.Key: "",
 	} {
 		env := Env{Streams: program.Streams{
 			In: strings.NewReader("of-input\n"), Out: io.Discard, Err: t.Output(),

@@ -91,12 +91,9 @@ func (g routed) Submit(requests []core.Request) {
 	v, all := g.view.Load(), g.hostView()
 	for _, r := range requests {
 		route := client.Route{FirstHistory: true}
-		switch err, f := cmp.Or(v.split, g.closedRefusal(), g.refusalOf(&r)), g.wouldClose(&r); {
+		switch err := cmp.Or(v.split, g.closedRefusal(), g.refusalOf(&r)); {
 		case err != nil:
 			r.Caller.Replied(r.Token, core.Reply{Err: err})
-			continue
-		case f != nil:
-			r.Caller.Replied(r.Token, core.Reply{Result: core.Result{Failure: f}})
 			continue
 		case r.Node != 0:
 			if route.Only = cmp.Or(all.addresses[r.Node], v.addresses[r.Node]); route.Only == "" {

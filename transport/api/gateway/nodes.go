@@ -26,7 +26,7 @@ const (
 
 // view is the result of a poll. It is not modified once it is published.
 type view struct {
-	hasAccess bool // access control was on at the last answer of the best node
+	access accessState
 
 	origin    client.Origin
 	best      node                   // the node with the highest rank; absent: none has answered
@@ -221,11 +221,7 @@ func (p *poller) publish() *view {
 	}
 	p.reach.learnVoters(&v.best.status)
 	v.reach = p.reach
-	if last := p.view.Load(); len(v.ids) > 0 {
-		v.hasAccess = v.best.status.Access && !v.best.status.Closed
-	} else if last != nil {
-		v.hasAccess = last.hasAccess
-	}
+	v.access = cmp.Or(p.view.Load(), v).access.after(&v.best.status)
 	p.view.Store(v)
 	return v
 }

@@ -2,8 +2,11 @@ package node
 
 import (
 	"cmp"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -13,9 +16,9 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/process/container"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/program/files"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 // toOutput is the value of --token-file that prints the token.
@@ -60,26 +63,29 @@ func newAdminLogin(c *cli.Context, s program.Streams, isJSON bool) *adminLogin {
 // save implements server.Discovery.SaveToken. It replaces no file, which may have the only token of
 // another cluster.
 func (a *adminLogin) save(token string) error {
-	write := func(w io.Writer) error {
-		_, err := fmt.Fprintln(w, token)
-		return err
-	}
 	if a.path == toOutput {
 		a.saved = savedToken{User: access.FirstAdmin, Token: token}
 		if a.isJSON {
 			return nil
 		}
-		return write(a.Out)
+		_, err := fmt.Fprintln(a.Out, token)
+		return err
 	}
-	if _, err := os.Lstat(a.path); err == nil {
+	file, err := os.OpenFile(a.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, fs.ErrExist) {
 		return exit.Usagef("no cluster was formed: %s exists, and may have the token of another "+
 			"cluster; move it away, or name a new file with --token-file", quote.Path(a.path))
 	}
-	if err := files.Replace(a.path, write); err != nil {
+	if err == nil {
+		a.saved = savedToken{User: access.FirstAdmin, File: absolute(a.path)}
+		_, err = fmt.Fprintln(file, token)
+		err = errors.Join(err, file.Sync(), file.Close(), vfs.OS().SyncDir(filepath.Dir(a.path)))
+	}
+	if err != nil {
+		a.discard()
 		return exit.Usagef("no cluster was formed: %w; name another file for the admin's token with "+
 			"--token-file", err)
 	}
-	a.saved = savedToken{User: access.FirstAdmin, File: absolute(a.path)}
 	return nil
 }
 
@@ -87,6 +93,13 @@ func (a *adminLogin) save(token string) error {
 func (a *adminLogin) discard() {
 	if a.saved.File != "" {
 		_ = os.Remove(a.saved.File) // otherwise the next init names the file
+	}
+}
+
+// keep prints a token that only the result in JSON would have had. The cluster may still form.
+func (a *adminLogin) keep() {
+	if a.isJSON && a.saved.Token != "" {
+		_ = json.NewEncoder(a.Out).Encode(a.saved) // the error of init follows
 	}
 }
 

@@ -64,6 +64,8 @@ func (o Options) init(c *cli.Context) error {
 	members, err := server.Init(ctx, config)
 	if errors.Is(err, server.ErrClusterExists) || errors.Is(err, server.ErrNotFormed) {
 		admin.discard()
+	} else if err != nil {
+		admin.keep()
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return exit.WithCode(err, exit.Unavailable)

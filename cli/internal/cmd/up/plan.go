@@ -140,6 +140,9 @@ func (o options) planFor(c *cli.Context, last settings) (p plan, err error) {
 		}
 		config, err := configOf(c, words)
 		if err == nil {
+			err = config.CheckListeners()
+		}
+		if err == nil {
 			config, err = config.Complete()
 		}
 		if err != nil {

@@ -97,7 +97,8 @@ func (r recovery) Text(w io.Writer) error {
 	way := "--token-file " + quote.Path(r.File) + " --endpoints ADDRESS_OF_THIS_NODE" + r.flags
 	_, err := quote.Fprintf(w, "wrote %[1]s, which this node accepts for %.0[2]f minutes or until "+
 		"the file is removed. To set a password:\n  tidelock user password NAME %[3]s\n"+
-		"Or, if access control is off, turn it on:\n  tidelock user add admin --role admin %[3]s\n"+
-		"  tidelock access enable %[3]s\n", r.File, nodedir.RecoveryTokenTime.Minutes(), way)
+		"Or, if access control is off, add an admin unless there is one, and turn it on:\n"+
+		"  tidelock user add admin --role admin %[3]s\n  tidelock access enable %[3]s\n",
+		r.File, nodedir.RecoveryTokenTime.Minutes(), way)
 	return err
 }

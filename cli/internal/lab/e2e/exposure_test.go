@@ -57,5 +57,9 @@ func TestGatewayBeyondLoopbackNeedsAccessControl(t *testing.T) {
 			"--tls.ca", filepath.Join(certs, "ca.pem"), "--token-file", token)...)
 	}
 	check(t, through("get colour"), exit.OK, "teal")
-	check(t, through("access disable"), exit.Failed, "other hosts reach this gateway")
+	Eventually(t, "the node to know of the gateway", func() bool {
+		o := c.Client(t, "status", "--output", "json", "--token-file", token)
+		return strings.Contains(o.Out, `"needs_login":true`)
+	})
+	c.Client(t, "access", "disable", "--token-file", token).Want(t, exit.Failed, "or a gateway")
 }

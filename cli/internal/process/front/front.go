@@ -163,7 +163,7 @@ func logMembers(ctx context.Context, g *gateway.Gateway, log *slog.Logger) (last
 		}
 		unreached = status.Unreached
 		group, _ := status.Group(core.DefaultGroup)
-		isClosed := status.Closed && unreached == ""
+		isClosed := status.Closed && group.UnreadyCause == core.UnreadyClosed
 		if isClosed && !wasClosed {
 			log.Error(group.Unready)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core/sleep"
 )
@@ -14,33 +15,35 @@ import (
 // firstAdmin is the request for the admin of a new cluster.
 type firstAdmin struct {
 	adminRequest
-	at *node // nil: no node needs a login
+	nodes []*node // those that need a login, the founder first
 }
 
 // prepareAdmin makes and saves the token, if a node of a survey needs a login.
-func (c InitConfig) prepareAdmin(s *survey) (a firstAdmin, err error) {
-	for _, n := range s.nodes {
-		if n.NeedsLogin && a.at == nil {
-			a.at = n
+func (c InitConfig) prepareAdmin(s *survey, founder *node) (a firstAdmin, err error) {
+	for _, n := range append([]*node{founder}, s.nodes...) {
+		if n.NeedsLogin && !slices.Contains(a.nodes, n) {
+			a.nodes = append(a.nodes, n)
 		}
 	}
-	if a.at != nil && c.NewToken != nil {
+	if a.nodes != nil && c.NewToken != nil {
 		a.TokenHash, err = c.NewToken()
 	}
 	return a, err
 }
 
-// add repeats the request until the node has carried it out.
+// add asks the nodes in turn, until one has carried the request out.
 func (a firstAdmin) add(ctx context.Context, client *client) error {
-	for a.at != nil {
-		err := client.post(ctx, a.at.via, pathAdmin, a.adminRequest, new(struct{}))
-		if err == nil {
-			break
+	for a.nodes != nil {
+		var err error
+		for _, n := range a.nodes {
+			if err = client.post(ctx, n.via, pathAdmin, a.adminRequest, new(struct{})); err == nil {
+				return nil
+			}
 		}
 		if sleep.For(ctx, waitPeriod/10) != nil {
-			return fmt.Errorf("the cluster is founded, but the node at %s may not have added its admin "+
-				"(%w). Do not run init again; tidelock cluster why says what the cluster waits for: %w",
-				a.at.Address, err, ctx.Err())
+			return fmt.Errorf("the cluster is founded, but may have no admin (%w). Do not run init "+
+				"again; if the token is refused, run tidelock access recover on a node's host: %w", err,
+				ctx.Err())
 		}
 	}
 	return nil

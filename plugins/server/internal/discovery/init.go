@@ -51,7 +51,7 @@ func Init(ctx context.Context, c InitConfig) ([]core.DiscoveredNode, error) {
 	if err != nil {
 		return nil, err
 	}
-	admin, err := c.prepareAdmin(waiting)
+	admin, err := c.prepareAdmin(waiting, founder)
 	if err != nil {
 		return nil, err
 	}

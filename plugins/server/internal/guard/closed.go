@@ -28,6 +28,9 @@ const closedText = "access control is off, and other hosts reach this node, so i
 // closedPeriod is the time between two looks at whether the node is closed, for the log.
 const closedPeriod = time.Second
 
+// gatewayTime is how long a gateway counts after its access.GatewayMark, which it sends each second.
+const gatewayTime = 5 * time.Second
+
 // issuerText is why a node with an issuer refuses a call.
 const issuerText = "this node has an issuer, so it takes no commands, queries or watches until " +
 	"access control is on: run tidelock user add NAME --role admin, and tidelock access enable"
@@ -39,11 +42,19 @@ func (g *Guard) IsClosed() bool { return g.config.NeedsLogin && !g.policy().Enab
 // AddClosed sets the fields about logins in a status of the default group. A node that is not up to
 // date keeps its own cause: access control may be on by now.
 func (g *Guard) AddClosed(s *core.NodeStatus) {
-	s.NeedsLogin, s.Closed = g.config.NeedsLogin, g.IsClosed()
+	hasGateway := g.config.Clock.Now() < core.Instant(g.gatewayUntil.Load())
+	s.NeedsLogin, s.Closed = g.config.NeedsLogin || hasGateway, g.IsClosed()
 	for i := range s.Groups {
 		if group := &s.Groups[i]; s.Closed && group.Leader != 0 && group.Unready == "" {
 			group.UnreadyCause, group.Unready = core.UnreadyClosed, closedText
 		}
+	}
+}
+
+// noteGateway records a request with access.GatewayMark.
+func (b *batch) noteGateway(from *core.Credentials) {
+	if from != nil && from.Token == access.GatewayMark {
+		b.guard.gatewayUntil.Store(int64(b.now) + gatewayTime.Nanoseconds())
 	}
 }
 
@@ -108,8 +119,8 @@ func (g *Guard) disable(c *call, r core.Request) {
 	g.spawn(func() {
 		if id := g.config.WhoNeedsLogin(g.ctx); id != 0 {
 			c.fail(&core.Failure{Code: access.CodeInvalid, Message: fmt.Sprintf("other hosts reach node "+
-				"%d, so without access control it would serve no client; to let any host read and change "+
-				"all data, first restart the nodes with --insecure", id)})
+				"%d, or a gateway in front of it, which would serve no client without access control; to "+
+				"let any host read and change all data, first restart them with --insecure", id)})
 			return
 		}
 		g.config.Service.Submit([]core.Request{r})

@@ -185,7 +185,8 @@ func (g *Guard) awaitReplay() {
 func (g *Guard) awaitReady() {
 	for !g.wasReady.Load() && sleep.For(g.ctx, pollTime) == nil {
 		s := g.group()
-		g.wasReady.Store(s.AppliedIndex > 0 && s.Leader != 0 && s.Unready == "")
+		isCurrent := s.Unready == "" || s.UnreadyCause == core.UnreadyClosed
+		g.wasReady.Store(s.AppliedIndex > 0 && s.Leader != 0 && isCurrent)
 	}
 }
 
