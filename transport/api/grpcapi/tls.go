@@ -53,8 +53,8 @@ func (p portCredentials) handshake(c net.Conn) (net.Conn, credentials.AuthInfo, 
 	return c, info, nil
 }
 
-// GRPCHandler returns a handler for calls that arrive at an HTTP server: under TLS, a proxy may
-// send gRPC and HTTP on one connection. That server drains them; grpc.Server.GracefulStop cannot.
+// GRPCHandler returns a handler for calls that arrive at an HTTP server: a proxy may send
+// gRPC and HTTP on one connection. That server drains them; grpc.Server.GracefulStop cannot.
 func (s *Server) GRPCHandler() http.Handler {
 	calls := s.newGRPC(0) // the HTTP server has the goroutines, and nothing would end workers
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -257,7 +257,7 @@ func isToRepeat(r *result, l *line) bool {
 func (b *batch) startAlone(call int, first *result) {
 	l, ctx := &b.list.lines[call], b.context()
 	x := b.branch(ctx, l.options)
-	if err := x.hold.Take(streamBytes, 0); err != nil {
+	if err := x.hold.Take(api.StreamBytes, 0); err != nil {
 		r := *cmp.Or(first, &result{call: call, err: err})
 		if first != nil && isToRepeat(first, l) {
 			r.index, r.err = 0, err

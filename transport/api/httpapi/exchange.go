@@ -21,8 +21,6 @@ const (
 	maxIDBytes = 255
 	// fieldBytes is the memory for a header or a parameter, beside its text.
 	fieldBytes = 64
-	// streamBytes is the memory for a request of HTTP/2, mostly its stack.
-	streamBytes = 16 << 10
 )
 
 // exchange is a request and its answer.
@@ -95,7 +93,7 @@ func (x *exchange) admit() error {
 	}
 	n := size + len(r.RequestURI) + fields*fieldBytes
 	if r.ProtoMajor > 1 && r.URL.Path != livePath && r.URL.Path != readyPath {
-		n += streamBytes
+		n += api.StreamBytes
 	}
 	return x.hold.Take(n, size)
 }
@@ -103,7 +101,7 @@ func (x *exchange) admit() error {
 // patience returns the time for the next part of a body or an answer: the usual one, or less for a
 // request that holds memory while that is short.
 func (x *exchange) patience(usual time.Duration) time.Duration {
-	holdsMuch := x.isShared || x.hold.Bytes() > 2*streamBytes
+	holdsMuch := x.isShared || x.request.ProtoMajor > 1 || x.hold.Bytes() > 2*api.StreamBytes
 	if holdsMuch && x.hold.Budget.IsShort() {
 		return api.SlowTime
 	}
@@ -197,7 +195,7 @@ func (x *exchange) sendDocument(contentType string, body []byte) error {
 
 // sendAs writes a whole answer. An error of writing ends the connection by itself.
 func (x *exchange) sendAs(status int, contentType string, body []byte) {
-	x.hold.Set(min(x.hold.Bytes(), 2*streamBytes) + cap(body)) // arguments and reply are garbage
+	x.hold.Set(min(x.hold.Bytes(), 2*api.StreamBytes) + cap(body)) // arguments and reply are garbage
 	x.writeAs(status, contentType, body)
 }
 
@@ -213,5 +211,8 @@ func (x *exchange) writeAs(status int, contentType string, body []byte) {
 		if _, err := x.w.Write(part); err != nil {
 			return
 		}
+	}
+	if x.request.ProtoMajor > 1 { // or it would wait for the client when it no longer counts
+		_ = x.control.Flush()
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/port"
 )
 
 // The paths of probes. They answer every method, because load balancers differ in theirs.
@@ -56,9 +57,9 @@ func (x *exchange) sendProbe(passes bool, document any) error {
 // excessKey is a key in the context of a connection beyond the limit.
 type excessKey struct{}
 
-// markExcess is http.Server.ConnContext: see core.Protocol.Probes.
-func markExcess(ctx context.Context, c net.Conn) context.Context {
-	ctx = context.WithValue(ctx, connKey{}, c)
+// withConn is http.Server.ConnContext. For excess connections, see core.Protocol.Probes.
+func withConn(ctx context.Context, c net.Conn) context.Context {
+	ctx = context.WithValue(context.WithValue(ctx, connKey{}, c), tlsKey{}, port.TLSOf(c))
 	if encrypted, ok := c.(interface{ NetConn() net.Conn }); ok {
 		c = encrypted.NetConn()
 	}

@@ -48,11 +48,16 @@ func ActivityOf(link net.Conn) *Activity {
 
 // Enter begins a phase. It returns false if the connection has given way to another.
 func (a *Activity) Enter(p Phase) bool {
-	was, next := a.state.Load(), int64(p)
+	next := int64(p)
 	if p != Working {
 		next |= int64(time.Since(a.conn.port.began)) << phaseBits
 	}
-	return phaseOf(was) != evicted && a.state.CompareAndSwap(was, next)
+	for was := a.state.Load(); phaseOf(was) != evicted; was = a.state.Load() {
+		if a.state.CompareAndSwap(was, next) {
+			return true
+		}
+	}
+	return false
 }
 
 // IsExcess reports whether the connection is beyond the limit: see core.Protocol.Probes.

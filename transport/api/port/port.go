@@ -2,7 +2,7 @@
 // of a connection say which protocol it speaks, and no two protocols begin alike:
 //
 //	TL     the native protocol (TLK\xa1)
-//	PR     HTTP/2 without TLS (PRI * HTTP/2.0), for gRPC
+//	PR     HTTP/2 without TLS (PRI * HTTP/2.0), for gRPC or HTTP: see http2.go
 //	16 03  TLS
 //	GE PO… HTTP/1.1, by the methods of HTTP
 //
@@ -14,8 +14,8 @@
 // most connections does: see holders.go. A port may also close idle connections: see idle.go.
 //
 // With Config.TLS the port does the handshake. Then the names that the client has offered in it
-// (ALPN) select the protocol, or else the first decrypted bytes. Such a connection has the method
-// ConnectionState of tls.Conn.
+// (ALPN) select the protocol, or else the first decrypted bytes. TLSOf returns the state of such
+// a connection.
 package port
 
 import (
@@ -214,22 +214,31 @@ func (p *Port) route(c *conn) {
 		p.config.Logger.Debug("set the timeout of a client", "from", c.from, "err", err)
 	}
 	link, s, err := p.open(c)
+	speaksHTTP2 := err == nil && isHTTP2(link, s)
+	lacksTLS := link == net.Conn(c) && p.config.TLS != nil && !p.config.TLS.AllowsPlain()
+	if speaksHTTP2 && !lacksTLS {
+		link, s, err = p.openHTTP2(c, link, s)
+	}
 	if err == nil && s != nil && c.isExcess {
 		p.awaitSlot(c)
 	}
 	switch {
 	case err != nil: // it has said nothing, or its handshake has failed
 		_ = c.Close()
-	case link == net.Conn(c) && p.config.TLS != nil && !p.config.TLS.AllowsPlain():
+	case lacksTLS && speaksHTTP2:
+		refuse(link, GoAway("the node requires TLS"))
+	case lacksTLS:
 		refuse(link, plainRefusal(s))
 	case s == nil:
 		refuse(link, []byte(p.greeting()))
+	case speaksHTTP2 && s.isClosed(): // so the client knows that its first request was not served
+		refuse(link, GoAway("the node is stopping"))
 	case c.isExcess && s.protocol.Probes && p.settle(c):
 		time.AfterFunc(probeTime, func() { _ = c.Close() })
 		s.take(link)
 	case c.isExcess && s.protocol.Probes: // the port is closing; a 503 would end an EventSource
 		_ = c.Close()
-	case c.isExcess && isHTTP2(link):
+	case c.isExcess && speaksHTTP2:
 		refuse(link, GoAway("too many connections: see --api-connections"))
 	case c.isExcess:
 		refuse(link, s.protocol.Full)

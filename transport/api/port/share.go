@@ -44,6 +44,15 @@ func (s *share) Close() error {
 // Addr implements net.Listener.
 func (s *share) Addr() net.Addr { return s.port.Addr() }
 
+func (s *share) isClosed() bool {
+	select {
+	case <-s.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // take hands a connection to Accept.
 func (s *share) take(c net.Conn) {
 	select {

@@ -99,6 +99,7 @@ func (c *grpcClient) send(request []byte) error {
 	headers := [][2]string{
 		{":method", "POST"}, {":scheme", "http"}, {":path", "/tidelock.v1.Machine/" + string(method)},
 		{":authority", "localhost"}, {"content-type", "application/grpc"}, {"grpc-encoding", "gzip"},
+		{"user-agent", "grpc-crowd"}, // as a library, so that it gets the server of gRPC
 	}
 	if c.token != "" {
 		headers = append(headers, [2]string{"authorization", "Bearer " + c.token})
