@@ -72,9 +72,7 @@ func Serve(c Config, service core.Service) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	if c.TLS != nil {
-		s.forwardGRPC()
-	}
+	s.forwardGRPC()
 	if m := c.Env.Clients.Monitor; m != nil {
 		m.CountConnections(s.connections)
 	}
@@ -148,8 +146,8 @@ func (s *Server) open(a API, on *port.Port, service core.Service) error {
 	return nil
 }
 
-// forwardGRPC lets the HTTP API pass calls to the gRPC API, if they share a port. Under TLS, a gRPC
-// client that also offers HTTP/1.1 is mistaken for a browser.
+// forwardGRPC lets the HTTP API pass calls to the gRPC API, if they share a port. The HTTP API
+// gets every connection that may carry both, such as a proxy's.
 func (s *Server) forwardGRPC() {
 	for _, from := range s.opened {
 		for _, to := range s.opened {
