@@ -2,23 +2,30 @@ package routes
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"net/http"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/port"
 )
 
 // maxSenders bounds each of the two generations of senders.
 const maxSenders = 1024
 
-// link is a connection. It has one request at a time.
+// link is a connection. In HTTP/2 it has several requests at a time.
 type link struct {
-	activity *port.Activity // nil: it is not from the port
+	activity *port.Activity       // nil: it is not from the port
+	tls      *tls.ConnectionState // nil: none
+	requests atomic.Int32         // under way
 
+	mu      sync.Mutex
+	working int // the requests that the machine has
 	// The host of the last request, and its account as the User. Only a proxy has several hosts.
 	host    netip.Addr
 	account *core.Credentials
@@ -28,7 +35,7 @@ type linkKey struct{}
 
 // withLink implements http.Server.ConnContext.
 func withLink(ctx context.Context, c net.Conn) context.Context {
-	return context.WithValue(ctx, linkKey{}, &link{activity: port.ActivityOf(c)})
+	return context.WithValue(ctx, linkKey{}, &link{activity: port.ActivityOf(c), tls: port.TLSOf(c)})
 }
 
 // noteIdle implements http.Server.ConnState.
@@ -38,8 +45,27 @@ func noteIdle(c net.Conn, state http.ConnState) {
 	}
 }
 
-// enter is port.Activity.Enter.
-func (l *link) enter(p port.Phase) bool { return l.activity == nil || l.activity.Enter(p) }
+// addWorking counts n more requests that the machine has, or fewer. The connection keeps its slot
+// while there are any. It returns false if the connection has given way to another.
+func (l *link) addWorking(n int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	phase := port.Waiting
+	if l.working += n; l.working > 0 {
+		phase = port.Working
+	}
+	return l.activity == nil || l.activity.Enter(phase)
+}
+
+// accountOf returns the account of a visitor.
+func (l *link) accountOf(host netip.Addr) *core.Credentials {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.account == nil || l.host != host {
+		l.host, l.account = host, &core.Credentials{User: access.VisitorAccount(host)}
+	}
+	return l.account
+}
 
 // isExcess reports whether the port had no slot for the connection. It then serves only webhooks.
 func (l *link) isExcess() bool { return l.activity != nil && l.activity.IsExcess() }
@@ -50,14 +76,33 @@ func (x *exchange) begin() {
 		x.link = new(link)
 	}
 	l := x.link
-	l.enter(port.Waiting)
+	l.addWorking(0)
+	x.isCounted = l.requests.Add(1) == 1
+	if x.request.ProtoMajor > 1 {
+		x.request.TLS = l.tls // see port.TLSOf
+	}
 	if l.isExcess() {
 		x.w.Header().Set("Connection", "close")
 	}
-	if l.account == nil || l.host != x.host {
-		l.host, l.account = x.host, &core.Credentials{User: access.VisitorAccount(x.host)}
+	x.visitor = l.accountOf(x.host)
+	x.chargeTo(x.server.visitors, x.visitor)
+}
+
+// countStream counts the stack and the headers of a request, unless it has. The only request of a
+// connection, as in HTTP/1.1, is a part of that.
+func (x *exchange) countStream() error {
+	if x.isCounted {
+		return nil
 	}
-	x.chargeTo(x.server.visitors, l.account)
+	size := len(x.request.RequestURI)
+	for name, values := range x.request.Header {
+		for _, v := range values {
+			size += len(name) + len(v)
+		}
+	}
+	err := x.hold.Take(api.StreamBytes+size, size)
+	x.isCounted = err == nil
+	return err
 }
 
 // chargeTo moves what the request holds to a budget and an account.
@@ -73,9 +118,9 @@ func (x *exchange) chargeTo(b *core.Budget, account *core.Credentials) {
 // counts in a part of the budget, unless a verified delivery has come from its host.
 func (x *exchange) chargeUnverified() {
 	if x.server.senders.has(x.host) {
-		x.chargeTo(x.server.node.Budget, x.link.account)
+		x.chargeTo(x.server.node.Budget, x.visitor)
 	} else {
-		x.chargeTo(x.server.unverified, x.link.account)
+		x.chargeTo(x.server.unverified, x.visitor)
 	}
 }
 

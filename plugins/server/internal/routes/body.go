@@ -17,6 +17,9 @@ const firstBytes = 2 << 10
 // readBody reads the rest of the body. Its buffer grows with the bytes that have arrived, not with
 // the length that the client claims, and counts in the budget before it is allocated.
 func (x *exchange) readBody(limit int) *refusal {
+	if err := x.countStream(); err != nil {
+		return notServed(err)
+	}
 	claimed, most := x.request.ContentLength, limit
 	if 0 <= claimed && claimed <= int64(limit) {
 		most = int(claimed)

@@ -17,7 +17,6 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/webhook"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
-	"github.com/tidelock-raft/tidelock/transport/api/port"
 )
 
 const (
@@ -44,9 +43,11 @@ type current struct {
 	machine *machine
 	host    netip.Addr
 	link    *link
+	visitor *core.Credentials // the account of host
 	account *core.Credentials // see chargeTo
 
 	hasForwarded bool // see proxies.hostOf
+	isCounted    bool // see countStream
 
 	pattern   string  // of the last match; empty: none
 	counts    *counts // of that route
@@ -88,6 +89,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x.log(response.Status, f)
 	x.write(&response)
 	x.hold.Release()
+	x.link.requests.Add(-1)
 	x.current = current{}
 	s.exchanges.Put(x)
 }
@@ -187,7 +189,7 @@ func (x *exchange) admit(route *reserved.RouteSpec) *refusal {
 	if x.link.isExcess() {
 		return noSlot()
 	}
-	x.chargeTo(x.server.visitors, x.link.account) // an earlier match may have had a webhook
+	x.chargeTo(x.server.visitors, x.visitor) // an earlier match may have had a webhook
 	w := commandWork
 	if route.IsQuery() {
 		w = queryWork
@@ -288,10 +290,10 @@ func (x *exchange) submit(
 	r.Data = m.Encode(reserved.RouteRequest{
 		Query: x.request.URL.RawQuery, Body: x.body, Header: x.header, Delivery: delivery,
 	})
-	if !x.link.enter(port.Working) {
+	defer x.link.addWorking(-1)
+	if !x.link.addWorking(1) {
 		return none, noSlot()
 	}
-	defer x.link.enter(port.Waiting)
 	reply, err := x.sender.Do(x.context(), to, r,
 		api.Retry{NoLeader: true, Reserve: attemptTime, Timeout: api.DefaultTimeout})
 	if lacksRoom(err) {
@@ -336,6 +338,9 @@ func (x *exchange) log(status int, f *refusal) {
 }
 
 func (x *exchange) write(r *reserved.RouteResponse) {
+	if x.countStream() != nil {
+		r.Body = nil // of a refusal; the client could keep it waiting, but not the headers
+	}
 	h := x.w.Header()
 	for _, pair := range r.Headers {
 		h.Add(pair[0], pair[1])
@@ -353,4 +358,7 @@ func (x *exchange) write(r *reserved.RouteResponse) {
 	}
 	x.w.WriteHeader(r.Status)
 	_, _ = x.w.Write(r.Body) // the client may have left
+	if x.request.ProtoMajor > 1 && len(r.Body) > 0 {
+		_ = http.NewResponseController(x.w).Flush() // or it would wait when it no longer counts
+	}
 }

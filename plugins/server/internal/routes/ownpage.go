@@ -46,10 +46,13 @@ func forwardedHost(r *http.Request) (host string, ok bool) {
 
 // isRelayed reports whether the connection of a request is not a browser's own. Every browser
 // speaks HTTP/1.1 with Connection: keep-alive, which no page can change. A proxy must drop that
-// header, and nginx sends close or nothing in its place, in either version of HTTP.
+// header, and nginx sends close or nothing in its place, in 1.0 and 1.1. No browser speaks HTTP/2
+// without TLS.
 func isRelayed(r *http.Request) bool {
-	return r.ProtoMajor == 1 &&
-		(r.ProtoMinor == 0 || !strings.EqualFold(r.Header.Get("Connection"), "keep-alive"))
+	if r.ProtoMajor > 1 {
+		return r.TLS == nil
+	}
+	return r.ProtoMinor == 0 || !strings.EqualFold(r.Header.Get("Connection"), "keep-alive")
 }
 
 // isAt reports whether a page is at a host. If the proxy names no port, any port matches.

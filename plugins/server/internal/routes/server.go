@@ -34,6 +34,8 @@ const (
 	visitorEighths, unverifiedEighths = 3, 2
 	// headerSlack is what net/http reads beyond its MaxHeaderBytes.
 	headerSlack = 4 << 10
+	// maxStreams bounds the requests of one connection of HTTP/2.
+	maxStreams = 100
 	// readTime is the time for a whole request, so that one which trickles in holds no memory long.
 	readTime = api.HeaderTime + api.StallTime
 	// writeTime is the time from the headers of a request to the end of its response.
@@ -49,7 +51,7 @@ type Node struct {
 	Clock      core.Clock
 	Log        *slog.Logger
 
-	// See port.Config. The port speaks only HTTP/1.1, so these also bound the requests.
+	// See port.Config. These also bound the requests of HTTP/1.1; the budget bounds those of HTTP/2.
 	MaxConns, MaxInProcess int
 }
 
@@ -135,19 +137,19 @@ func (s *Server) Start(l net.Listener) {
 	}
 	s.port = port.New(l, c)
 	share := s.port.Share(core.Protocol{
-		Name: "HTTP/1.1", ALPN: []string{"http/1.1"},
+		Name: "HTTP", ALPN: []string{"h2", "http/1.1"},
 		Probes: true, // a connection beyond the limit may have a delivery
 		Plain:  rawResponse("400 Bad Request", "tls_required", "use https"),
 	})
 	s.http = http.Server{
-		Handler: s, DisableGeneralOptionsHandler: true, Protocols: new(http.Protocols),
+		Handler: s, DisableGeneralOptionsHandler: true,
 		ReadHeaderTimeout: api.HeaderTime, ReadTimeout: readTime, WriteTimeout: writeTime,
 		IdleTimeout: api.IdleTime, MaxHeaderBytes: api.MaxHeaderBytes - headerSlack,
 		ErrorLog: slog.NewLogLogger(s.node.Log.Handler(), slog.LevelDebug),
 
 		ConnContext: withLink, ConnState: noteIdle,
 	}
-	s.http.Protocols.SetHTTP1(true)
+	api.EnableHTTP2(&s.http, maxStreams)
 	s.running.Go(func() { // ends with Close
 		if err := s.http.Serve(share); !errors.Is(err, http.ErrServerClosed) {
 			s.node.Log.Error("the port for routes has stopped; restart the node to open it again",

@@ -4,12 +4,16 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api/port"
 )
 
 // pipes is a listener for connections in memory.
@@ -55,6 +59,77 @@ func TestFullPortServesOnlyWebhooksUntilAConnectionStalls(t *testing.T) {
 		want(204, "GET /a")
 		if got := s.Server.Status(); got.Refused.Connections != 1 || s.refusals[unavailable].Load() != 1 {
 			t.Errorf("got %+v", got)
+		}
+	})
+}
+
+// overHTTP2 opens a connection of HTTP/2 without TLS.
+func overHTTP2(t *testing.T, listener pipes) *http.ClientConn {
+	ours, theirs := net.Pipe()
+	listener <- theirs
+	transport := &http.Transport{
+		Protocols:   new(http.Protocols),
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return ours, nil },
+	}
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	return must(transport.NewClientConn(t.Context(), "http", "a:80"))
+}
+
+func TestRequestsOfOneConnectionCountEach(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, listener := newStub(t, Config{}), make(pipes)
+		s.node.Budget = core.NewBudget(2 << 20)
+		s.Server = must(New(Config{}, s.node))
+		s.Start(listener)
+		defer s.Close()
+		crowded, statuses := overHTTP2(t, listener), make(chan int, maxStreams)
+		defer crowded.Close()
+		for range maxStreams {
+			body, end := io.Pipe()
+			defer end.Close()
+			go func() { // ends with the body's time
+				statuses <- must(crowded.RoundTrip(must(http.NewRequest("POST", "http://a/a", body)))).
+					StatusCode
+			}()
+			synctest.Wait()
+		}
+		other := overHTTP2(t, listener)
+		defer other.Close()
+		if r := must(other.RoundTrip(must(http.NewRequest("GET", "http://a/a", nil)))); r.StatusCode !=
+			http.StatusNoContent {
+			t.Errorf("the only request of a connection: got %s", r.Status)
+		}
+		got := map[int]int{}
+		for range maxStreams {
+			got[<-statuses]++
+		}
+		if len(got) != 2 || got[http.StatusServiceUnavailable] == 0 ||
+			got[http.StatusRequestTimeout] == 0 {
+			t.Errorf("got the statuses %v, want some refused and the others timed out", got)
+		}
+	})
+}
+
+func TestConnectionKeepsItsSlotWhileAnyRequestIsWorking(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		listener := make(pipes)
+		p := port.New(listener, port.Config{MaxConns: 1, HasPhases: true})
+		share := p.Share(core.Protocol{Probes: true})
+		p.Start()
+		defer p.Close()
+		connect := func() *link {
+			ours, theirs := net.Pipe()
+			t.Cleanup(func() { _ = ours.Close() })
+			listener <- theirs
+			must(io.WriteString(ours, "GET"))
+			return &link{activity: port.ActivityOf(must(share.Accept()))}
+		}
+		first := connect()
+		for _, n := range []int{1, 1, -1, 0} {
+			first.addWorking(n)
+		}
+		if <-time.After(time.Minute); !connect().isExcess() {
+			t.Error("a connection has given way while the machine had its request")
 		}
 	})
 }
