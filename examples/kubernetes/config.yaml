@@ -24,11 +24,11 @@ data:
     key = /tls/node.key
     ca = /tls/ca.pem
 
-    # Requests come from the pods of the Ingress controller. Without proxies, all visitors would share
-    # the rate of one host. These are all private networks; narrow them to that of your controller.
     [routes]
     listen = 0.0.0.0:8200
-    proxies = 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, fc00::/7
+    # The addresses of the Ingress controller, and of no other pod: these may name any visitor.
+    # Default: none, so all visitors share the rate of one host.
+    # proxies = 192.0.2.0/28
 
     # The Secret tidelock-webhooks has a key for each webhook. See docs/scripts/routes.md.
     # [webhook.stripe]

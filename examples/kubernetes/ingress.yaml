@@ -1,12 +1,15 @@
 # The routes of the script, for the public. Only the Service tidelock-routes belongs behind an Ingress.
-# It uses the default IngressClass. For HTTPS, add spec.tls with a certificate for the host.
+# It uses the default IngressClass. The Secret tidelock-ingress has the certificate for the host.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: tidelock
 spec:
+  tls:
+    - hosts: [&host shop.example.com] # your host name
+      secretName: tidelock-ingress
   rules:
-    - host: shop.example.com # your host name
+    - host: *host
       http:
         paths:
           - path: /

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
-	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer/json"
@@ -30,7 +30,7 @@ func must(t *testing.T, err error) {
 func decode(t *testing.T, document string) (runtime.Object, error) {
 	s := runtime.NewScheme()
 	must(t, errors.Join(apps.AddToScheme(s), core.AddToScheme(s), policy.AddToScheme(s),
-		networking.AddToScheme(s), batch.AddToScheme(s)))
+		networking.AddToScheme(s)))
 	return runtime.Decode(json.NewSerializerWithOptions(json.DefaultMetaFactory, s, s,
 		json.SerializerOptions{Yaml: true, Strict: true}), []byte(document))
 }
@@ -118,15 +118,61 @@ func TestManifestsFitTogether(t *testing.T) {
 }
 
 func TestNoContainerRunsInit(t *testing.T) {
-	for _, pod := range []core.PodSpec{
-		find[*apps.StatefulSet](t, "tidelock").Spec.Template.Spec,
-		find[*batch.Job](t, "tidelock-access").Spec.Template.Spec,
-	} {
-		for _, c := range slices.Concat(pod.InitContainers, pod.Containers) {
-			if slices.Contains(slices.Concat(c.Command, c.Args), "init") {
-				t.Errorf("the container %s runs init", c.Name)
-			}
+	pod := find[*apps.StatefulSet](t, "tidelock").Spec.Template.Spec
+	for _, c := range slices.Concat(pod.InitContainers, pod.Containers) {
+		if slices.Contains(slices.Concat(c.Command, c.Args), "init") {
+			t.Errorf("the container %s runs init", c.Name)
 		}
+	}
+}
+
+func TestIngressHasTLSForEveryHost(t *testing.T) {
+	ingress := find[*networking.Ingress](t, "tidelock").Spec
+	for _, rule := range ingress.Rules {
+		if !slices.ContainsFunc(ingress.TLS, func(c networking.IngressTLS) bool {
+			return slices.Contains(c.Hosts, rule.Host) && c.SecretName != ""
+		}) {
+			t.Errorf("%q has no certificate", rule.Host)
+		}
+	}
+}
+
+func TestNoTwoPodsShareAHost(t *testing.T) {
+	pods := find[*apps.StatefulSet](t, "tidelock").Spec.Template
+	terms := pods.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+	if len(terms) != 1 || terms[0].TopologyKey != core.LabelHostname ||
+		!labels.Equals(terms[0].LabelSelector.MatchLabels, pods.Labels) {
+		t.Errorf("got the required anti-affinity %+v", terms)
+	}
+}
+
+func TestApplyRestartsNoPod(t *testing.T) {
+	got := find[*apps.StatefulSet](t, "tidelock").Spec.UpdateStrategy
+	if got != (apps.StatefulSetUpdateStrategy{Type: apps.OnDeleteStatefulSetStrategyType}) {
+		t.Errorf("got the strategy %+v, want OnDelete", got)
+	}
+}
+
+// The API server refuses to change these fields of a StatefulSet.
+func TestApplyCanUpgradeTheLastRelease(t *testing.T) {
+	released, err := decode(t, `
+apiVersion: apps/v1
+kind: StatefulSet
+spec:
+  serviceName: tidelock-peers
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {app.kubernetes.io/name: tidelock}}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}`)
+	must(t, err)
+	set := find[*apps.StatefulSet](t, "tidelock").Spec
+	got := apps.StatefulSetSpec{
+		ServiceName: set.ServiceName, PodManagementPolicy: set.PodManagementPolicy,
+		Selector: set.Selector, VolumeClaimTemplates: set.VolumeClaimTemplates,
+	}
+	if want := released.(*apps.StatefulSet).Spec; !equality.Semantic.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
@@ -141,7 +187,7 @@ func TestPolicyOpensEachPortToItsCallers(t *testing.T) {
 		want   []int32
 	}{
 		{nodes.Labels, []int32{8100, 8200, 9000, 9100}},
-		{find[*batch.Job](t, "tidelock-access").Spec.Template.Labels, []int32{8100, 8200}},
+		{labels.Set{"tidelock-client": "true"}, []int32{8100, 8200}},
 		{nil, []int32{8200}},
 	} {
 		selects := func(p networking.NetworkPolicyPeer) bool {

@@ -1,10 +1,11 @@
 package kubernetes
 
 import (
+	"bytes"
 	"crypto/tls"
-	"errors"
 	"fmt"
-	"math/rand/v2"
+	"io/fs"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -17,7 +18,6 @@ import (
 	"time"
 
 	apps "k8s.io/api/apps/v1"
-	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 )
 
@@ -30,11 +30,19 @@ var optional = map[string]map[string]string{
 	"webhooks": {"stripe": "whsec_test"},
 }
 
-// cluster runs the manifests as local processes. Loopback addresses stand for the names of pods,
-// and directories for volumes.
+const (
+	// programVariable has the path of tidelock, once the test is in its network namespace.
+	programVariable = "TIDELOCK_PODS_PROGRAM"
+	// podNetwork has the addresses of the pods. They are not loopback, where nodes need no login.
+	podNetwork = "198.18.0.0/16"
+)
+
+// cluster runs the manifests as local processes. Addresses stand for the names of pods, and
+// directories for volumes.
 type cluster struct {
 	set             *apps.StatefulSet
 	program, secret string
+	token           string         // of admin
 	network         string         // the address of a pod, without its ordinal
 	claims          map[int]string // by ordinal; a claim outlives its pod
 	pods            []*pod
@@ -46,33 +54,49 @@ type pod struct {
 	core.Container
 	program, ip string
 	environment []string
+	volumes     []string
 	stop        func()
 }
 
 // TestPodsFormACluster runs nodes with the arguments, variables, files and probes of the manifests.
 func TestPodsFormACluster(t *testing.T) {
-	program := filepath.Join(t.TempDir(), "tidelock")
-	must(t, run(exec.Command("go", "build", "-C", "../..", "-o", program, "./cli/tidelock")))
+	program := os.Getenv(programVariable)
+	if program == "" {
+		runInNamespace(t)
+		return
+	}
 	t.Run("as they stand", func(t *testing.T) {
 		t.Parallel()
-		c := newCluster(t, program)
-		c.form(t, "client put k v", http.StatusNotFound)
+		c := newCluster(t, program, "198.18.1.")
+		c.form(t, "put k v", http.StatusNotFound)
+		c.replacePods(t)
 		c.growAndShrink(t)
 	})
-	t.Run("with a script and a webhook", func(t *testing.T) {
+	t.Run("with a script, a webhook and a proxy", func(t *testing.T) {
 		t.Parallel()
-		c := newCluster(t, program)
+		c := newCluster(t, program, "198.18.2.")
 		c.hasScript = true
-		c.form(t, "client call put", http.StatusOK)
+		c.form(t, "call put", http.StatusOK)
 	})
 }
 
-// newCluster creates the secret.
-func newCluster(t *testing.T, program string) *cluster {
+// runInNamespace builds tidelock, and runs the test again in a network of its own.
+func runInNamespace(t *testing.T) {
+	program := filepath.Join(t.TempDir(), "tidelock")
+	must(t, run(exec.Command("go", "build", "-C", "../..", "-o", program, "./cli/tidelock")))
+	inner := exec.Command("unshare", "--map-root-user", "--net", "--pid", "--fork",
+		"--kill-child", "--mount-proc", "sh", "-c",
+		`ip link set lo up && ip address add `+podNetwork+` dev lo && exec "$@"`, "sh",
+		os.Args[0], "-test.run=^"+t.Name()+"$")
+	inner.Env = append(os.Environ(), programVariable+"="+program)
+	must(t, run(inner))
+}
+
+// newCluster creates the secret. It has the key of admin too, as after an upgrade from 0.9.
+func newCluster(t *testing.T, program, network string) *cluster {
 	c := &cluster{
 		set: find[*apps.StatefulSet](t, "tidelock"), program: program, secret: t.TempDir(),
-		network: fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), 1+rand.IntN(250)),
-		claims:  map[int]string{},
+		network: network, claims: map[int]string{},
 	}
 	shared := "node --shared --hosts " + c.hosts(5, "")
 	for _, line := range []string{"init", shared, "client admin"} {
@@ -100,30 +124,31 @@ func (c *cluster) form(t *testing.T, write string, status int) {
 			t.Error("a pod is ready before init")
 		}
 	}
-	job := c.startJob(t)
-	must(t, run(c.pods[0].command("node init")))
-	must(t, <-job)
+	var token, log strings.Builder
+	create := c.pods[0].command("node init --token-file -")
+	create.Stdout, create.Stderr = &token, &log
+	if err := create.Run(); err != nil {
+		t.Fatalf("init: %v\n%s", err, &log)
+	}
+	c.token = token.String()
 	for _, p := range c.pods {
 		eventually(t, func() error { return p.probe(t, p.ReadinessProbe) })
-		for _, line := range []string{"ready", write, "client cluster members"} {
-			eventually(t, func() error { return run(p.command(line)) })
+		eventually(t, func() error { return run(p.command("ready")) })
+		for _, line := range []string{write, "cluster members"} {
+			eventually(t, func() error { return run(c.admin(p, line)) })
 		}
-	}
-	stranger := c.pods[0].command(write)
-	stranger.Env = append(stranger.Env, "RAFT_TLS_CERT=", "RAFT_TLS_KEY=")
-	if err := run(stranger); err == nil || !strings.Contains(err.Error(), "access control is on") {
-		t.Errorf("a write without credentials: got %v", err)
+		c.checkCredentials(t, p, write)
 	}
 	c.await(t, "client status --output json", `"zone": ?"zone-1"`)
 	url := fmt.Sprintf("http://%s:%d/", c.pods[0].ip, ingressPort(t, c.set.Spec.Template))
-	checkVisitors(t, url, status)
+	checkVisitors(t, url, status, c.hasScript)
 }
 
 // growAndShrink goes from three pods to five, three and five, with the same claims.
 func (c *cluster) growAndShrink(t *testing.T) {
 	c.scale(t, 5)
 	c.await(t, "client cluster status", "^5 voters, tolerates 2")
-	must(t, run(c.pods[0].command("client cluster remove 4 5 --timeout 1m")))
+	must(t, run(c.admin(c.pods[0], "client cluster remove 4 5 --timeout 1m")))
 	c.scale(t, 3)
 	c.await(t, "client cluster status", "^3 voters, tolerates 1")
 	c.scale(t, 5)
@@ -135,7 +160,7 @@ func (c *cluster) growAndShrink(t *testing.T) {
 func (c *cluster) await(t *testing.T, line, pattern string) {
 	t.Helper()
 	eventually(t, func() error {
-		out, err := c.pods[0].command(line).Output()
+		out, err := c.admin(c.pods[0], line).Output()
 		if err != nil || !regexp.MustCompile(pattern).Match(out) {
 			return fmt.Errorf("%s: got %s (%v), want %s", line, out, err, pattern)
 		}
@@ -157,32 +182,53 @@ func (c *cluster) scale(t *testing.T, n int) {
 	}
 }
 
-// startJob runs the containers of the Job in order, each once, and returns their outcome.
-func (c *cluster) startJob(t *testing.T) <-chan error {
-	spec := find[*batch.Job](t, "tidelock-access").Spec.Template.Spec
-	var commands []*exec.Cmd
-	for _, container := range slices.Concat(spec.InitContainers, spec.Containers) {
-		command := exec.CommandContext(t.Context(), c.program, container.Args...)
-		command.Env = append(c.newPod(t, spec, container, 0).environment, "RAFT_TIMEOUT=2m")
-		commands = append(commands, command)
+// replacePods follows the guide's loop.
+func (c *cluster) replacePods(t *testing.T) {
+	for _, p := range c.pods {
+		gate := func() error { return run(p.command("ready --safe")) }
+		eventually(t, gate)
+		p.stop()
+		p.start(t)
+		eventually(t, gate)
 	}
-	done := make(chan error, 1)
-	go func() { // ends with the test
-		var err error
-		for _, command := range commands {
-			err = errors.Join(err, run(command))
-		}
-		done <- err
-	}()
-	return done
 }
 
-// checkVisitors sends requests as an Ingress controller does. Each visitor has a rate of its own.
-func checkVisitors(t *testing.T, url string, status int) {
+// admin returns a command that runs in a pod, with the token on standard input.
+func (c *cluster) admin(p *pod, line string) *exec.Cmd {
+	command := p.command("--token-file - " + line)
+	command.Stdin = strings.NewReader(c.token)
+	return command
+}
+
+// checkCredentials checks that a pod cannot write by itself, and that the certificate of admin can.
+func (c *cluster) checkCredentials(t *testing.T, p *pod, write string) {
+	err := run(p.command(write))
+	if err == nil || !strings.Contains(err.Error(), "access control is on") {
+		t.Errorf("a write without credentials: got %v", err)
+	}
+	key, err := os.ReadFile(filepath.Join(c.secret, "client-admin.key"))
+	must(t, err)
+	for _, dir := range p.volumes {
+		must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
+			data, _ := os.ReadFile(path) // a directory has none
+			if bytes.Contains(data, key) || bytes.Contains(data, []byte(strings.TrimSpace(c.token))) {
+				t.Errorf("%s has credentials of admin", path)
+			}
+			return nil
+		}))
+	}
+	must(t, run(exec.Command(c.program, strings.Fields(fmt.Sprintf("%s --endpoints %s:8100 "+
+		"--tls.ca %[3]s/ca.pem --tls.cert %[3]s/client-admin.pem --tls.key %[3]s/client-admin.key",
+		write, p.ip, c.secret))...)))
+}
+
+// checkVisitors sends requests as an Ingress controller does. Each visitor has a rate of its own
+// only if the configuration names that controller.
+func checkVisitors(t *testing.T, url string, status int, isNamed bool) {
 	visit := func(visitor, want int) error {
 		r, err := http.NewRequest(http.MethodGet, url, nil)
 		must(t, err)
-		r.Header.Set("X-Forwarded-For", fmt.Sprint("192.0.2.", visitor))
+		r.Header.Set("X-Forwarded-For", fmt.Sprintf("10.0.%d.%d", visitor/256, visitor%256))
 		response, err := http.DefaultClient.Do(r)
 		must(t, err)
 		defer response.Body.Close()
@@ -192,6 +238,11 @@ func checkVisitors(t *testing.T, url string, status int) {
 		return nil
 	}
 	eventually(t, func() error { return visit(1, status) })
+	if !isNamed { // a new name for each request does not help
+		visitor := 0
+		eventually(t, func() error { visitor++; return visit(visitor, http.StatusTooManyRequests) })
+		return
+	}
 	eventually(t, func() error { return visit(1, http.StatusTooManyRequests) })
 	for visitor := 2; visitor < 10; visitor++ {
 		must(t, visit(visitor, status))
@@ -207,11 +258,12 @@ func (c *cluster) newPod(t *testing.T, spec core.PodSpec, of core.Container, ord
 	}
 	dirs, files := c.volumes(t, spec)
 	dirs[c.set.Spec.VolumeClaimTemplates[0].Name] = c.claims[ordinal]
+	p.volumes = slices.Collect(maps.Values(dirs))
 	peers := c.set.Spec.ServiceName
 	names := []string{ // pairs for strings.NewReplacer
-		peers + ":9100", c.hosts(3, ":9100"), "tidelock:8100", c.network + "1:8100",
+		peers + ":9100", c.hosts(3, ":9100"),
 		c.set.Name + "-", c.network, "." + peers + ".$(NAMESPACE).svc", "", "0.0.0.0", p.ip,
-		"10.0.0.0/8", "127.0.0.0/8",
+		"192.0.2.0/28", podNetwork,
 	}
 	for _, m := range p.VolumeMounts {
 		if dirs[m.Name] == "" {
@@ -243,8 +295,12 @@ func (c *cluster) volumes(t *testing.T, spec core.PodSpec) (dirs, files map[stri
 	for _, v := range spec.Volumes {
 		data := optional[v.Name]
 		if data == nil && v.Secret != nil {
-			dirs[v.Name] = c.secret
-			continue
+			data = map[string]string{}
+			for _, item := range v.Secret.Items {
+				text, err := os.ReadFile(filepath.Join(c.secret, item.Key))
+				must(t, err)
+				data[item.Path] = string(text)
+			}
 		} else if data == nil {
 			data = find[*core.ConfigMap](t, v.ConfigMap.Name).Data
 		}

@@ -12,6 +12,8 @@ spec:
   serviceName: tidelock-peers
   podManagementPolicy: Parallel # no pod is ready before a majority runs
   minReadySeconds: 10
+  updateStrategy:
+    type: OnDelete # a rolling update would wait only for /readyz; the guide's steps wait for /safez
   selector:
     matchLabels:
       app.kubernetes.io/name: tidelock
@@ -28,14 +30,14 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity: # one host must not take two voters with it
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: tidelock
       topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          nodeTaintsPolicy: Honor
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: tidelock
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway # DoNotSchedule enforces it, but needs hosts with zones
@@ -63,11 +65,9 @@ spec:
             - {name: RAFT_CONFIG, value: /config/tidelock.ini}
             # Clients are sent to this name, so it must resolve in every namespace.
             - {name: RAFT_ADVERTISE, value: $(POD).tidelock-peers.$(NAMESPACE).svc}
-            # For kubectl exec tidelock-1 -- tidelock …, as the user admin.
+            # For kubectl exec tidelock-1 -- tidelock …, which gets no credentials from the pod.
             - {name: RAFT_ENDPOINTS, value: "$(RAFT_ADVERTISE):8100"}
             - {name: RAFT_TLS_CA, value: /tls/ca.pem}
-            - {name: RAFT_TLS_CERT, value: /tls/client-admin.pem}
-            - {name: RAFT_TLS_KEY, value: /tls/client-admin.key}
             - {name: TMPDIR, value: /data}
           ports:
             - {name: discovery, containerPort: 9100}
@@ -106,7 +106,13 @@ spec:
         - name: config
           configMap: {name: tidelock-config}
         - name: tls
-          secret: {secretName: tidelock-tls, defaultMode: 0440}
+          secret:
+            secretName: tidelock-tls
+            defaultMode: 0440
+            items: # only these, whatever else the Secret has
+              - {key: ca.pem, path: ca.pem}
+              - {key: node.pem, path: node.pem}
+              - {key: node.key, path: node.key}
         - name: script
           configMap: {name: tidelock-script, optional: true}
         - name: webhooks
