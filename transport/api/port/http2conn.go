@@ -1,6 +1,7 @@
 package port
 
 import (
+	"bufio"
 	"encoding/binary"
 	"io"
 	"net"
@@ -18,6 +19,7 @@ const headerTime = 10 * time.Second
 type http2Conn struct {
 	net.Conn
 	plain *conn
+	in    *bufio.Reader // of Conn; net/http would make two system calls for each frame
 
 	// The client has yet to acknowledge the port's SETTINGS, which net/http would take for an error.
 	owesAck     bool
@@ -29,7 +31,10 @@ type http2Conn struct {
 }
 
 func newHTTP2Conn(c *conn, link net.Conn, owesAck bool) *http2Conn {
-	return &http2Conn{Conn: link, plain: c, owesAck: owesAck, left: len(http2.ClientPreface)}
+	return &http2Conn{
+		Conn: link, plain: c, in: bufio.NewReader(link), owesAck: owesAck,
+		left: len(http2.ClientPreface),
+	}
 }
 
 // NetConn returns the connection below TLS, like that method of tls.Conn.
@@ -43,9 +48,9 @@ func (c *http2Conn) Read(b []byte) (int, error) {
 		}
 	}
 	if len(c.header) > 0 {
-		return c.header.read(c.Conn, b)
+		return c.header.read(c.in, b)
 	}
-	n, err := c.Conn.Read(b[:min(len(b), c.left)])
+	n, err := c.in.Read(b[:min(len(b), c.left)])
 	c.left -= n
 	return n, err
 }
@@ -55,7 +60,7 @@ func (c *http2Conn) nextFrame() error {
 	if c.endsHeaders {
 		_ = c.SetReadDeadline(time.Time{}) // if it fails, so does the read
 	}
-	if _, err := io.ReadFull(c.Conn, c.buf[:]); err != nil {
+	if _, err := io.ReadFull(c.in, c.buf[:]); err != nil {
 		return err
 	}
 	kind, flags := http2.FrameType(c.buf[3]), http2.Flags(c.buf[4])
