@@ -92,7 +92,8 @@ func TestProxySendsGRPCAndHTTPOnOneConnection(t *testing.T) {
 				p.want(t, http.StatusOK, "/livez", "X-Long", strings.Repeat("x", 30<<10))
 				p.wantGRPC(t)
 				r := must(p.RoundTrip(must(http.NewRequest("GET", "http://example.org/livez", nil))))
-				if r.Body.Close(); r.StatusCode != foreignHost { // the handler knows of TLS
+				_ = r.Body.Close()
+				if r.StatusCode != foreignHost { // the handler knows of TLS
 					t.Errorf("another host: got %s, want %d", r.Status, foreignHost)
 				}
 			})
@@ -208,7 +209,8 @@ func TestOnlyGRPCLibrariesGetTheServerOfGRPC(t *testing.T) {
 			defer p.link.Close()
 			p.await(http2.FrameSettings)
 			<-time.After(api.IdleTime / 4)
-			if must(0, p.WritePing(false, [8]byte{})); p.await(http2.FramePing) == nil {
+			must(0, p.WritePing(false, [8]byte{}))
+			if p.await(http2.FramePing) == nil {
 				t.Errorf("%s: no answer to a ping before the first request", name)
 			}
 			first, plain := p.status(1, c.first...), p.status(3, ":path", "/livez")
@@ -246,7 +248,8 @@ func TestUnreadAnswersOfHTTP2AreCounted(t *testing.T) {
 		for id := range uint32(10) {
 			p.status(2*id+1, ":path", "/missing")
 		}
-		if synctest.Wait(); budget.Used() < 10*api.StreamBytes {
+		synctest.Wait()
+		if budget.Used() < 10*api.StreamBytes {
 			t.Errorf("got %d bytes, want at least %d", budget.Used(), 10*api.StreamBytes)
 		}
 	})

@@ -128,7 +128,8 @@ func TestConnectionKeepsItsSlotWhileAnyRequestIsWorking(t *testing.T) {
 		for _, n := range []int{1, 1, -1, 0} {
 			first.addWorking(n)
 		}
-		if <-time.After(time.Minute); !connect().isExcess() {
+		<-time.After(time.Minute)
+		if !connect().isExcess() {
 			t.Error("a connection has given way while the machine had its request")
 		}
 	})
