@@ -32,7 +32,7 @@ func TestLevelIsEncodedOnlyAboveTwo(t *testing.T) {
 func TestInvalidLevelsAreRefused(t *testing.T) {
 	const member = "0101000700000000000000"
 	for _, text := range []string{
-		"8106", "810600" + member, "810602" + member, "81060a" + member, "810403" + "010100",
+		"8106", "810600" + member, "810602" + member, "81060b" + member, "810403" + "010100",
 	} {
 		data, _ := hex.DecodeString(text)
 		if m, _, err := core.DecodeMembership(data); !errors.Is(err, core.ErrMembership) {

@@ -106,7 +106,7 @@ func TestAFileHasTheEarliestFormatThatFits(t *testing.T) {
 		format byte
 	}{
 		{3, "", 3}, {3, "orders", 4}, {4, "", 5}, {4, "orders", 5}, {5, "orders", 6}, {6, "", 7},
-		{7, "", 8}, {8, "", 9}, {9, "", 10},
+		{7, "", 8}, {8, "", 9}, {9, "", 10}, {10, "", 11},
 	} {
 		name, format := c.name, c.format
 		m.Name, m.Snapshot.Membership.Level, m.Replicas = name, c.level, 5

@@ -9,7 +9,8 @@
 //	                    or 4 for a machine other than core.DefaultMachine,
 //	                    or 5 for any machine at core.LevelBackup5, or 6 at core.LevelBackup6,
 //	                    or 7 at core.LevelBackup7, or 8 at core.LevelBackup8,
-//	                    or 9 at core.LevelBackup9, or 10 from core.LevelBackup10 on
+//	                    or 9 at core.LevelBackup9, or 10 at core.LevelBackup10,
+//	                    or 11 from core.LevelBackup11 on
 //	12   length     4   of the fields, at most 64 KiB
 //	16   fields         cluster 8, node 8, group 8, taken 8 (Unix ns);
 //	                    from version 2 on, core.History: id 8, not zero, after 8, from 8;

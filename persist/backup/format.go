@@ -25,7 +25,8 @@ const (
 	withLevel6  = 7  // as 6, with the level core.LevelBackup7
 	withLevel7  = 8  // as 7, with the level core.LevelBackup8
 	withLevel8  = 9  // as 8, with the level core.LevelBackup9
-	latest      = 10 // as 9, with a level of at least core.LevelBackup10, and Meta.Plugin
+	withLevel9  = 10 // as 9, with the level core.LevelBackup10, and Meta.Plugin
+	latest      = 11 // as 10, with a level of at least core.LevelBackup11
 	fixedBytes  = 16
 	sumBytes    = 4
 	endBytes    = 4 + 8 + 8
@@ -108,8 +109,10 @@ func (m Meta) head() ([]byte, error) {
 	}
 	texts := []string{m.Machine, m.Version}
 	switch {
-	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup10:
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup11:
 		format, texts = latest, append(texts, m.Name, m.Plugin)
+	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup10:
+		format, texts = withLevel9, append(texts, m.Name, m.Plugin)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup9:
 		format, texts = withLevel8, append(texts, m.Name)
 	case format == withLevel && m.Snapshot.Membership.Level >= core.LevelBackup8:
@@ -168,7 +171,7 @@ func decodeMeta(src []byte, format uint32) (m Meta, err error) {
 	if format >= withName {
 		texts = append(texts, &m.Name)
 	}
-	if format >= latest {
+	if format >= withLevel9 {
 		texts = append(texts, &m.Plugin)
 	}
 	for _, into := range texts {

@@ -96,7 +96,7 @@ func TestEveryAPIReachesAMachineThroughAnyServer(t *testing.T) {
 			f.wantAnswer("GET", shop+"/status", `"name":"shop"`)
 			g := f.Directory().Find("shop", directory.Ready)
 			f.wantAnswer("GET", address+"/v1/machines", fmt.Sprintf(
-				`{"name":"shop","state":"ready","replicas":%s,"leader":%d,"feature_level":9,"size":`,
+				`{"name":"shop","state":"ready","replicas":%s,"leader":%d,"feature_level":10,"size":`,
 				directory.Encode(g.Replicas), g.Leader))
 
 			answer, err := f.machineClient(address).Call(t.Context(), &apipb.Request{

@@ -43,19 +43,19 @@ func TestUpgrade(t *testing.T) {
 		out, call string
 	}{
 		{"", 2, nil, exit.OK, "OK leader=1 index=1\n" +
-			"the feature level is 9, and votes are counted by disk from now on\n" + table,
-			`change {"steps":null,"level":9};` + lagging},
+			"the feature level is 10, and votes are counted by disk from now on\n" + table,
+			`change {"steps":null,"level":10};` + lagging},
 		{"--plan", 2, nil, exit.OK,
-			"nothing was changed; the plan, which cannot be undone, is feature level 9:\n" + table,
-			`change {"steps":null,"plan":true,"level":9}`},
-		{"", 9, nil, exit.OK,
-			"nothing to do: the feature level is 9, and votes are already counted by disk\n" + table,
+			"nothing was changed; the plan, which cannot be undone, is feature level 10:\n" + table,
+			`change {"steps":null,"plan":true,"level":10}`},
+		{"", 10, nil, exit.OK,
+			"nothing to do: the feature level is 10, and votes are already counted by disk\n" + table,
 			lagging},
-		{"--output json", 9, nil, exit.OK, `{"done":true,"members":[{"id":1,"addr":"",` +
+		{"--output json", 10, nil, exit.OK, `{"done":true,"members":[{"id":1,"addr":"",` +
 			`"role":"voter","disk":"00000000000000ab"},{"id":2,"addr":"","role":"learner"}],` +
-			`"feature_level":9}` + "\n", lagging},
+			`"feature_level":10}` + "\n", lagging},
 		{"", 2, silent, exit.Failed, `{"error":"invalid","message":"node 2 does not answer"}` + "\n",
-			`change {"steps":null,"level":9}`},
+			`change {"steps":null,"level":10}`},
 	} {
 		cluster := clusterForTest(c.level, c.err, "[]")
 		line := append([]string{"upgrade", "--endpoints", "h:1"}, strings.Fields(c.words)...)
@@ -77,9 +77,9 @@ func TestUpgradeSaysWhatIsLeft(t *testing.T) {
 		want  string
 	}{
 		{"", 3, exit.Failed, line},
-		{"", 9, exit.Failed, line},
-		{"--plan", 9, exit.OK, line},
-		{"--output json", 9, exit.Failed, `"left":` + left},
+		{"", 10, exit.Failed, line},
+		{"--plan", 10, exit.OK, line},
+		{"--output json", 10, exit.Failed, `"left":` + left},
 	} {
 		words := strings.Fields("upgrade --endpoints h:1 --wait 0s " + c.words)
 		got := clusterForTest(c.level, nil, left).Run(t, New, "", words...)
