@@ -158,14 +158,16 @@ func TestPushAsksOnlyTheMembersThatAnswerForItsWebhook(t *testing.T) {
 	})
 }
 
-// TestOperatorMeetsAndCures has the findings that need a gateway, backups, a size limit or a
-// node without room.
+// TestOperatorMeetsAndCures has the findings that need a gateway, backups, an old feature level, a
+// size limit or a node without room.
 func TestOperatorMeetsAndCures(t *testing.T) {
 	for _, c := range []struct{ cause, parts, strike string }{
 		{"gateway", "mistakes", "leave only the gateway in reach"},
 		{"nobody_answers", "advice,gateway", "end the gateway"},
 		{"backup_fails", "advice,broken-backups", "break the backups"},
 		{"backup_missing", "mistakes,scheduled-backups", "forget the backups"},
+		{"not_upgraded", "tally,old-level", ""},
+		{"machine_not_upgraded", "mistakes,old-level", "upgrade while a machine has no leader"},
 		{"machine_full", "mistakes", "set a size limit too low"},
 		{"stalled", "mistakes", "leave a replica no disk"},
 		{"stalled", "mistakes", "leave a replica no memory"},

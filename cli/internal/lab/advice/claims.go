@@ -73,6 +73,9 @@ var clusterClaims = map[string]func(o *operator, y asking, f diagnose.Finding) b
 	"clock_skew": ofCluster(hasWrongClock),
 	"log_ahead":  ofCluster(hasWrongClock),
 
+	"not_upgraded":         ofCluster(beganOld),
+	"machine_not_upgraded": ofCluster(beganOld),
+
 	"backup_fails":     ofCluster(func(o *operator) bool { return o.BackupDir != "" }), // or are late
 	"machine_full":     ofCluster(func(o *operator) bool { return o.due == "machine_full" }),
 	"issuer_no_keys":   ofCluster(func(o *operator) bool { return o.app.hasIssuerFailed }),
@@ -143,6 +146,8 @@ func isAboutCut(o *operator, _ asking, f diagnose.Finding) bool {
 func hasWrongClock(o *operator) bool {
 	return slices.ContainsFunc(o.Truth.Nodes, func(n rules.Node) bool { return n.Clock != 0 })
 }
+
+func beganOld(o *operator) bool { return o.Has("old-level") }
 
 // checkFinding checks that a finding is true, and has a guide and a few remedies.
 func checkFinding(o *operator, y asking, f diagnose.Finding) {

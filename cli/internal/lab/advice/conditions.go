@@ -104,8 +104,10 @@ func isHarmless(f diagnose.Finding, r diagnose.Remedy) bool {
 	return r.Loses == nil && !slices.ContainsFunc(r.Steps, func(s diagnose.Step) bool {
 		switch s.Act {
 		case "run":
-			harmless := []string{"wrong_address", "machine_full", "calls_fail", "call_fails"}
-			return !slices.Contains(harmless, f.Cause)
+			return !slices.Contains([]string{
+				"wrong_address", "not_upgraded", "machine_not_upgraded", "machine_full", "calls_fail",
+				"call_fails",
+			}, f.Cause)
 		case "plan", "restore", "start_empty", "retire_node", "delete_data":
 			return true
 		}
@@ -130,6 +132,8 @@ func (o *operator) isOfOthers(f diagnose.Finding) bool {
 		return !o.isHeldUp
 	case f.Cause == "history_short" && !o.isIntact(): // a new replica may have more by now
 		return true
+	case f.Cause == "not_upgraded": // other loads may count on their feature level
+		return o.hasOtherLoads("writes", "apis")
 	case f.Cause == "service_missing" && slices.ContainsFunc(o.about(diagnose.Step{Nodes: f.Nodes}),
 		func(h *host) bool { return h.lacksService }):
 		return false

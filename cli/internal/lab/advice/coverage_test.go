@@ -24,7 +24,6 @@ const coveringSeeds = 1000
 var notAdvised = map[string]string{
 	"no write to a disk takes as long":                        "disk_hung disk_slow",
 	"all nodes run one program, and no script has language 6": "version_skew lost_keys",
-	"nodes raise every level by themselves":                   "not_upgraded machine_not_upgraded",
 	"all nodes share these settings": "other_machine wrong_transport tls_mismatch " +
 		"issuers_differ zone_missing shared_zone script_mismatch",
 	"the network in memory has only addresses on loopback":          "unresolved_name access_off",

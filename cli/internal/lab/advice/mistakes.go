@@ -6,8 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/faults"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
@@ -36,6 +38,8 @@ func (o *operator) mistakesPart() whole.Part {
 			o.strike("give the address of a stranger", 2, misplace),
 			o.strike("forget the service", 1, forgetService),
 			o.strike("push a function that crashes", 2, pushFlaw),
+			o.alone("upgrade while a machine has no leader", 10, "machine_not_upgraded",
+				upgradeWithoutLeader),
 			o.alone("leave only the gateway in reach", 1, "gateway", reachOnlyGateway),
 			o.alone("forget the backups", 3, "backup_missing", forgetBackups),
 			o.alone("set a size limit too low", 1, "machine_full", limitSize),
@@ -153,5 +157,24 @@ func limitSize(o *operator, h *host) bool {
 	})
 	o.Must("machine set", replicated, "--max-size", limit)
 	o.Pass(time.Second)
+	return true
+}
+
+// upgradeWithoutLeader upgrades the cluster while the replicas of a machine are cut from each
+// other, so that the upgrade does not reach it. The leader of the cluster is another node.
+func upgradeWithoutLeader(o *operator, h *host) bool {
+	if o.hasOtherLoads("writes", "apis") || h.Group().FeatureLevel == core.NewestFeatureLevel() {
+		return false
+	}
+	ids := o.Rest().Find(replicated, directory.Ready).Replicas
+	others := slices.DeleteFunc(o.IDs(), func(id core.NodeID) bool { return slices.Contains(ids, id) })
+	if len(others) == 0 {
+		return false
+	}
+	o.begin(h)
+	o.Must("cluster transfer", others[0])
+	faults.Cut(o.World, "cut the replicas from each other", ids, ids)
+	o.Pass(settleTime)
+	_, _ = o.Try("cluster upgrade") // it waits for the machine in vain
 	return true
 }

@@ -32,6 +32,7 @@ func Parts() []whole.Part {
 		signUps(),
 
 		settings(),
+		upgrade(),
 		savings(),
 		moments(),
 		undos(),

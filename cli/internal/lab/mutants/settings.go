@@ -9,9 +9,14 @@ var settings = []Mutant{
 		Old:  "level = min(level, core.LevelDirectory)",
 		New:  "level = max(level, core.LevelDirectory)",
 	}, {
+		Name: "settings: only a new machine is raised to the level of the cluster",
+		File: "plugins/internal/reconcile/leader.go", Parts: "whole-upgrade", Rule: "feature levels",
+		Old: "case s.FeatureLevel < r.level:",
+		New: "case s.FeatureLevel < r.level && g.State == directory.Creating:",
+	}, {
 		Name: "settings: an upgrade does not wait for the machines",
-		File: "cli/internal/cmd/cluster/upgrade/upgrade.go", Package: "cli/internal/cmd/cluster/upgrade",
-		Test: "TestUpgradeSaysWhatIsLeft",
+		File: "cli/internal/cmd/cluster/upgrade/upgrade.go", Parts: "whole-upgrade",
+		Rule: "feature levels",
 		Old:  "return out, out.awaitMachines(ctx, s, o)\n}",
 		New:  "return out, nil\n}",
 	}, {

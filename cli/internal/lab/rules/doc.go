@@ -79,7 +79,8 @@
 //  17. Every machine follows the cluster's feature level, and is never ahead of it. A named
 //     machine begins at level 3, and its leader raises it to the level that default has committed.
 //     Data below core.ServedLevel takes no command until the nodes have raised it, which a
-//     majority does by itself.
+//     majority does by itself. cluster upgrade succeeds only once all machines have committed the
+//     level. An interrupted upgrade finishes by itself.
 //  18. machine set --replicas loses no write, and succeeds only once the machine has that many
 //     voters.
 //  19. There is no alarm without a fault. A healthy cluster, however busy, has no finding and logs

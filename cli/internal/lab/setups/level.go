@@ -24,7 +24,7 @@ func oldLevel() whole.Part {
 	r := new(raise)
 	return whole.Part{
 		Name: "old-level", Odds: 20, Needs: []whole.Trait{whole.WAL},
-		Claims: []string{whole.DefaultMachine}, Start: r.start,
+		Causes: []string{"not_upgraded"}, Claims: []string{whole.DefaultMachine}, Start: r.start,
 	}
 }
 
@@ -139,14 +139,22 @@ func isRaised(w *whole.World, ids []core.NodeID) bool {
 // finish checks that all replicas have followed.
 func (r *raise) finish(w *whole.World) {
 	w.Rest()
-	w.Must("cluster upgrade")
 	w.Pass(2 * time.Second)
 	s := w.Look()
 	for _, name := range slices.Sorted(maps.Keys(s.Machines)) {
 		for _, g := range s.Machines[name] {
-			r.judge.Holds("replicas in the end", g.FeatureLevel == core.NewestFeatureLevel(),
+			r.judge.Holds("replicas in the end", g.FeatureLevel >= core.ServedLevel,
 				"%s stays at level %d", name, g.FeatureLevel)
 		}
+	}
+}
+
+// Lower restores a cluster without faults from its backup, at core.ServedLevel.
+func Lower(w *whole.World) {
+	restoreAt(w, core.ServedLevel)
+	w.Heal()
+	for _, id := range w.IDs() {
+		w.AwaitVoter(id)
 	}
 }
 

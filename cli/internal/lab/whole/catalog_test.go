@@ -35,6 +35,7 @@ var presets = map[string]string{
 	"timetable":     "schedules,crashes,cuts,restarts?,moves?",
 
 	"whole-settings":      "settings,common",
+	"whole-upgrade":       "upgrade,settings,common",
 	"whole-backups":       "restore-all,common,access?,scheduled-backups?",
 	"whole-undo":          "undos,crashes,cuts,hangs,restarts,delays?,access?,pebble?",
 	"whole-timezones":     "timezones,common",
