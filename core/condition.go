@@ -173,11 +173,23 @@ type IssuerStatus struct {
 	Keys           *IssuerKeys `json:"keys,omitempty"`
 
 	// The rights of its end users while access control is on. Writes has the machines on which they
-	// may call commands, and Watches those on which a role without a pattern lets them watch every
-	// topic. A name that ends with * is a prefix.
+	// may call commands. A name that ends with * is a prefix.
 	Writes   []string `json:"writes,omitempty"`
-	Watches  []string `json:"watches,omitempty"`
 	HasQuota bool     `json:"has_quota,omitempty"` // their connections are limited
+
+	LooseGrants []LooseGrant `json:"loose_grants,omitempty"`
+}
+
+// LooseGrant is a grant of an issuer's user that gives end users less from LevelStrictGrants on.
+// Its first four fields are those of access.Grant.
+type LooseGrant struct {
+	Role         string `json:"role"`
+	On           string `json:"on,omitempty"`
+	Machine      string `json:"machine,omitempty"`
+	EveryEndUser bool   `json:"every_end_user,omitempty"`
+
+	LosesMachines bool `json:"loses_machines,omitempty"` // it is for several, without a claim
+	LosesTopics   bool `json:"loses_topics,omitempty"`   // no grant names its topics
 }
 
 // EndingTokens counts tokens of users that will expire.

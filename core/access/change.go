@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -74,7 +75,7 @@ func (c *Change) Check() error {
 		return err
 	}
 	for _, g := range c.Grants {
-		if err := g.checkUseful(); err != nil {
+		if err := cmp.Or(g.checkUseful(), g.checkEveryEndUser()); err != nil {
 			return err
 		}
 	}
@@ -149,6 +150,8 @@ func (p *Policy) With(c *Change, e *core.Entry) (*Policy, *core.Failure) {
 	}
 	next := *p
 	next.Index = e.Index
+	// A node reads the changes in its log before it applies the raise that precedes them.
+	next.isLoose = p.isLoose && c.Level < core.LevelStrictGrants
 	if c.Op == Enable || c.Op == Disable {
 		if next.Enabled = c.Op == Enable; next.Enabled && !p.Enabled {
 			next.began = p.birth(c, e)

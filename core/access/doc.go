@@ -10,6 +10,6 @@
 // The policy is in core.DefaultGroup. The groups of other machines have a Floor instead: they
 // refuse every command that was checked before the last change that revoked a right.
 //
-// Start with rules.go for the roles, then read policy.go and change.go. docs/operate/access.md is
-// the manual.
+// Start with rules.go for the roles, then read policy.go and change.go; strict.go has what end
+// users get. docs/operate/access.md is the manual.
 package access

@@ -40,6 +40,7 @@ type Policy struct {
 	Enabled bool
 	Index   core.Index // the entry that last changed it
 	began   core.Index // the entry that last turned it on; zero below core.LevelSessionOwners
+	isLoose bool       // see State.AtLevel
 	Floor   Floor      // replaces users in a group of the machine directory; else zero
 	users   *trie[*User]
 	owners  *trie[string] // user names by token ID

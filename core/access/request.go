@@ -52,7 +52,7 @@ type TokenSummary struct {
 func (p *Policy) Summaries() []Summary {
 	all := make([]Summary, 0, p.count)
 	for _, u := range p.Users() {
-		s := Summary{Name: u.Name, Grants: u.Grants, HasPassword: u.Password != nil, Quota: u.Quota}
+		s := Summary{Name: u.Name, Grants: u.Listed(), HasPassword: u.Password != nil, Quota: u.Quota}
 		for _, t := range u.Tokens {
 			s.Tokens = append(s.Tokens, TokenSummary{t.ID(), u.Name, t.Expires})
 		}

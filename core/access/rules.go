@@ -123,9 +123,13 @@ type Grant struct {
 	Machine string `json:"machine,omitempty"`
 	// Like is the template of the role Provision; else empty.
 	Like string `json:"like,omitempty"`
+	// EveryEndUser opens all machines of the grant to every end user of its user. It is in requests
+	// and listings, and never in the log or a User: see Policy.Stored.
+	EveryEndUser bool `json:"every_end_user,omitempty"`
 }
 
-// String returns ROLE, followed by (KIND:NAME), (like:TEMPLATE) and @MACHINE if it has them.
+// String returns ROLE, followed by (KIND:NAME), (like:TEMPLATE), @MACHINE and +every-end-user if it
+// has them.
 func (g Grant) String() string {
 	text := string(g.Role)
 	if g.On != "" {
@@ -136,6 +140,9 @@ func (g Grant) String() string {
 	}
 	if g.Machine != "" {
 		text += "@" + g.Machine
+	}
+	if g.EveryEndUser {
+		text += "+every-end-user"
 	}
 	return text
 }
@@ -150,10 +157,10 @@ func (g Grant) Canonical() Grant {
 
 // covers reports whether the grant is for a machine, or for the whole cluster if the name is empty.
 func (g Grant) covers(machine string) bool {
-	if g.Machine != "" {
-		return machine != "" && matches(g.Machine, machine)
+	if machine == "" {
+		return g.Machine == ""
 	}
-	return machine == "" || machine == core.DefaultMachine || g.Role == Operate || g.Role == Admin
+	return matches(g.scope(), machine)
 }
 
 func (g Grant) allows(a core.Action) bool {
@@ -218,9 +225,8 @@ func (g Grant) check() error {
 
 // checkUseful returns an error if the grant allows nothing.
 func (g Grant) checkUseful() error {
-	kind, name, _ := strings.Cut(g.On, ":")
-	if _, claim, _ := g.Claim(); claim != "" && g.On != "" &&
-		(kind == Cluster || !IsForEndUsers(core.Action{Kind: kind, Name: name})) {
+	kind, _, _ := strings.Cut(g.On, ":")
+	if _, claim, _ := g.Claim(); claim != "" && !g.servesEndUsers() {
 		return fmt.Errorf("a claim in the name of a machine is for end users, to whom %q allows nothing",
 			g.On)
 	}
@@ -244,9 +250,14 @@ func (g Grant) checkUseful() error {
 // May reports whether a grant of the user allows an action. Grants with a claim do not count.
 func (u *User) May(a core.Action) bool { return u.MayWith(a, nil) }
 
-// MayWith is May for an end user of this user, whose token has some claims. The caller also checks
-// IsForEndUsers.
+// MayWith is May with the grants that some claims resolve. For what an end user may do, see
+// Policy.AllowsEndUser.
 func (u *User) MayWith(a core.Action, claims Claims) bool {
+	return u.mayBy(a, claims, func(Grant) bool { return true })
+}
+
+// mayBy is MayWith by only some of the grants.
+func (u *User) mayBy(a core.Action, claims Claims, counts func(Grant) bool) bool {
 	machine := machineOf(a)
 	switch {
 	case a.Kind == template:
@@ -255,8 +266,8 @@ func (u *User) MayWith(a core.Action, claims Claims) bool {
 		return true
 	}
 	return slices.ContainsFunc(u.Grants, func(g Grant) bool {
-		g, applies := g.resolve(machine, claims)
-		return applies && g.implies(a)
+		resolved, applies := g.resolve(machine, claims)
+		return applies && resolved.implies(a) && counts(g)
 	})
 }
 
@@ -264,7 +275,7 @@ func (u *User) MayWith(a core.Action, claims Claims) bool {
 func (g Grant) implies(a core.Action) bool {
 	switch {
 	case IsOperation(a, Describe):
-		return g.Role != Provision && g.covers(machineOf(a))
+		return g.Role != Provision && !g.isMark() && g.covers(machineOf(a))
 	case IsOperation(a, Session):
 		command := strings.TrimPrefix(g.On, Command+":")
 		return g.allows(core.Action{Kind: Command, Name: command, Machine: a.Machine}) ||

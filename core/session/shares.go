@@ -42,6 +42,7 @@ func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.hasStanding = level >= core.LevelStandingBounds
 	m.limitsEvals, m.hasOrder = level >= core.LevelEvalRecords, level >= core.LevelOrder
 	m.hasKeyAges, m.recordsClaims = level >= core.LevelKeyAge, level >= core.LevelResultClaims
+	m.access.Store(m.Access().AtLevel(level))
 	if inner := m.contract.Leveled; inner != nil {
 		inner.SetLevel(level)
 	}

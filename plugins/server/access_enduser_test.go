@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bufio"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -37,7 +38,9 @@ return {
   queries = { me = me },
 }`
 
-// issuingNode is a guardedNode with the issuer app, whose end users have the role admin.
+var appGrants = []access.Grant{{Role: access.Admin}, {Role: access.Read, On: "topic:*"}}
+
+// issuingNode is a guardedNode with the issuer app, whose end users have appGrants.
 type issuingNode struct {
 	*guardedNode
 	issuer *issuertest.Issuer
@@ -62,7 +65,7 @@ func startIssuing(t *testing.T, script string) *issuingNode {
 		c.Machine.Options = map[string]string{"script": file}
 	}
 	n.guardedNode = startGuardedWith(t, c)
-	n.add("app", access.Grant{Role: access.Admin})
+	n.add("app", appGrants...)
 	return n
 }
 
@@ -224,7 +227,7 @@ func TestEndUsersFollowTheRolesAndTheQuotaOfTheStoredUser(t *testing.T) {
 	stream := as("bob").send("GET /v1/queries/keys?follow", "")
 	defer stream.Body.Close()
 	n.change(access.Change{
-		Op: access.RevokeRole, User: "app", Grants: []access.Grant{{Role: access.Admin}},
+		Op: access.RevokeRole, User: "app", Grants: appGrants,
 	})
 	wantBody(t, stream, "200 ", "event: refused", "user app:bob may not")
 	ann.want("native session", nativeCall(core.RequestCommand, "put"), "forbidden")
@@ -275,6 +278,9 @@ func TestEndUsersHaveTheGrantsOfTheirIssuerForAMachine(t *testing.T) {
 		Grants: []access.Grant{{Role: access.Write}, {Role: access.Read, Machine: "who"}}})
 	const visit, me = "POST /v1/machines/who/commands/visit", "GET /v1/machines/who/queries/me"
 	ann, bob := n.token("sub", "ann"), n.token("sub", "bob")
+	wantBody(t, n.request(n.Addr(), visit, bearer(ann)...), "403 ") // admin opens only default
+	n.change(access.Change{Op: access.GrantRole, User: "app",
+		Grants: []access.Grant{{Role: access.Admin, EveryEndUser: true}}})
 	for range 2 {
 		wantBody(t, n.request(n.Addr(), visit, bearer(ann, api.KeyName, "k")...), "app:ann of acme 1")
 		wantBody(t, n.request(n.Addr(), visit, bearer(bob, api.KeyName, "k")...), "app:bob of acme 2")
@@ -282,7 +288,7 @@ func TestEndUsersHaveTheGrantsOfTheirIssuerForAMachine(t *testing.T) {
 	wantBody(t, n.request(n.Addr(), "GET /v1/machines/who/state", bearer(ann)...), "403")
 	revoke := core.Request{Kind: core.RequestAccess, Data: access.Encode(access.Request{
 		Change: &access.Change{
-			Op: access.RevokeRole, User: "app", Grants: []access.Grant{{Role: access.Admin}},
+			Op: access.RevokeRole, User: "app", Grants: appGrants,
 		},
 	})}
 	// On a slow disk the machine confirms it late. The only node has the change nevertheless.
@@ -293,6 +299,27 @@ func TestEndUsersHaveTheGrantsOfTheirIssuerForAMachine(t *testing.T) {
 	wantBody(t, n.request(n.Addr(), me, bearer(ann)...), "app:ann of acme")
 	wantBody(t, n.request(n.Addr(), visit, bearer(ann)...),
 		"user app:ann may not call the command visit on machine who")
+}
+
+func TestRoleWithoutTopicsLetsEndUsersFollowButNotWatch(t *testing.T) {
+	n := startIssuing(t, "")
+	n.change(access.Change{Op: access.RevokeRole, User: "app", Grants: appGrants[1:]})
+	for _, address := range []string{n.Addr(), n.gateway("front")} {
+		v := newVisitor(t, address, n.clientTLS(""), &core.Credentials{Token: n.token("sub", "ann")})
+		watches := 0
+		for _, row := range routeRoles {
+			if api.Rules[row.route].Action.Kind == access.Topic {
+				watches++
+				v.want(row.route, row.request, "end users get only the topics that a grant names")
+			}
+		}
+		if watches == 0 {
+			t.Error("no route watches a topic")
+		}
+		stream := v.send("GET /v1/queries/keys?follow", "")
+		wantText(t, must(bufio.NewReader(stream.Body).ReadString('}')), `"value"`)
+		_ = stream.Body.Close()
+	}
 }
 
 func TestEndUsersMayNotNameAReservedTopic(t *testing.T) {

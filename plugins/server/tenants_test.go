@@ -359,7 +359,7 @@ func TestClaimsHoldOnSharedConnections(t *testing.T) {
 	n := startIssuing(t, "")
 	claim := []access.Grant{{Role: access.Write, Machine: "tenant-{org}"}}
 	n.change(access.Change{
-		Op: access.RevokeRole, User: "app", Grants: []access.Grant{{Role: access.Admin}},
+		Op: access.RevokeRole, User: "app", Grants: appGrants,
 	})
 	createOn(t, n.Node, "tenant-7", tenantScript("tenant", 1))
 	createOn(t, n.Node, "tenant-8", tenantScript("tenant", 1))
@@ -418,7 +418,7 @@ func TestEndUsersReachOnlyTheMachineOfTheirClaim(t *testing.T) {
 		{Role: access.Write, Machine: "tenant-{org}"},
 	}})
 	n.change(access.Change{
-		Op: access.RevokeRole, User: "app", Grants: []access.Grant{{Role: access.Admin}},
+		Op: access.RevokeRole, User: "app", Grants: appGrants,
 	})
 	createOn(t, n.Node, "tenant-7", tenantScript("tenant", 1))
 	createOn(t, n.Node, "tenant-8", tenantScript("tenant", 1))

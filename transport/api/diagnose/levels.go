@@ -16,9 +16,9 @@ var causeNotUpgraded = declareCause(cause{
 })
 
 // notUpgraded detects a cluster whose members all answer and support a higher feature level than it
-// has. An upgrade needs an answer of every member, also of a departed one.
+// has. An upgrade needs an answer of every member, also of a departed one, and no loose grant.
 func notUpgraded(v *View) []Finding {
-	if v.Leader == nil || len(v.gone) > 0 {
+	if v.Leader == nil || len(v.gone) > 0 || len(looseGrants(v)) > 0 {
 		return nil
 	}
 	g, supported := v.Leader.Group, core.NewestFeatureLevel()

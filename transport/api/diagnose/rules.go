@@ -28,7 +28,7 @@ var nodeRules = []rule{
 	logAhead, each((*View).answered, memoryLow),
 	each((*View).answered, scriptMismatch), each((*View).all, removed), backupFails,
 	lostBackups, sharedBackups, archiveLags, notRestored,
-	notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
+	looseGrants, notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,
 	failedTimers, skippedTimes, stalledSchedule, keysLow,
 	sharedServices,
 	differentHosts, closedRoutes, hostsWithoutMachine, missingWebhooks, failingWebhooks,
@@ -53,7 +53,7 @@ func surveyRules(own []Finding) []rule {
 	return []rule{
 		forkedMachines, machinesWithoutQuorum, machinesWithoutLeader,
 		func(v *View) []Finding { return v.weakened(own) },
-		notSurveyed, openTopics, unlimitedUsers,
+		notSurveyed, unlimitedUsers,
 		func(v *View) []Finding { return mergeBackups(own, v.byMachine()) },
 		stuckMoves, stuckCreations, stuckDrops, unknownReplicas, replacedReplicas,
 		fullMachines, machinesNotUpgraded, sharedZones, missingBackups, fewReplicas,

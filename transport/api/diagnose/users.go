@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -35,12 +36,17 @@ func endingTokens(v *View) []Finding {
 	return nil
 }
 
-// newestIssuers returns the issuers of the member that has applied most.
+// newestIssuers returns the issuers of all members, each from the one that has applied most.
 func (v *View) newestIssuers() (list []core.IssuerStatus) {
-	var applied core.Index
-	for _, r := range v.answeringMembers() {
-		if r.Group.AppliedIndex >= applied && len(r.Node.Status.Issuers) > 0 {
-			list, applied = r.Node.Status.Issuers, r.Group.AppliedIndex
+	members := v.answeringMembers()
+	slices.SortStableFunc(members, func(a, b *Replica) int {
+		return cmp.Compare(b.Group.AppliedIndex, a.Group.AppliedIndex)
+	})
+	for _, r := range members {
+		for _, i := range r.Node.Status.Issuers {
+			if !slices.ContainsFunc(list, func(o core.IssuerStatus) bool { return o.Name == i.Name }) {
+				list = append(list, i)
+			}
 		}
 	}
 	return list
@@ -60,31 +66,6 @@ func (v *View) eachMatching(patterns []string, f func(name string, g core.GroupS
 	for _, m := range v.machines {
 		check(m.group.Name, m.furthest())
 	}
-}
-
-var causeOpenTopics = declareCause(cause{
-	name: "open_topics", severity: Warning, subject: subjectAccess,
-	page:    "docs/operate/access.md#roles-and-permissions",
-	scope:   ofMachine,
-	meaning: "A role without `--on` lets end users watch all events of a machine that has some.",
-})
-
-// openTopics detects end users who may watch all events, without a grant that says so.
-func openTopics(v *View) (list []Finding) {
-	for _, i := range v.newestIssuers() {
-		f := newMerged(Warning, causeOpenTopics)
-		v.eachMatching(i.Watches, func(name string, g core.GroupStatus) {
-			if g.EventBytes > 0 {
-				f.add(name, nil, "the user %s has a role without --on", i.Name)
-			}
-		})
-		list = append(list, f.end("every end user may watch all events of %s", func(string) {
-			f.advise(run("tidelock user list").as(actLook), do(actFixClients, "grant each such role of "+
-				"%s again, with the same --on-machine if it has one, and with --on 'command:*' --on "+
-				"'query:*', and --on topic:NAME for each public topic; then revoke the former", i.Name))
-		})...)
-	}
-	return list
 }
 
 var causeUnlimitedUsers = declareCause(cause{

@@ -37,17 +37,29 @@ func newRole(env connect.Env) *cli.Command {
 					"  tidelock role grant shop write --on-machine orders\n" +
 					"  tidelock role grant signup provision --on-machine 'tenant-*' --like template\n" +
 					"  tidelock role grant app read --on 'query:*' --on-machine 'tenant-{tenant}'\n" +
+					"  tidelock role grant app write --on-machine 'room-*' --every-end-user\n" +
 					"  tidelock role grant cron operate --on cluster:backup --on cluster:status",
-				Flags: []cli.Flag{onFlag(), machineFlag(), likeFlag()},
+				Flags: grantFlags(),
 			}, changeRole(access.GrantRole)),
 			command(env, cli.Command{
 				Name: "revoke", Usage: "revoke a role from a user", ArgsUsage: "USER ROLE",
 				Description: "Undoes role grant with the same arguments.\n\n" +
 					"  tidelock role revoke ann write --on 'command:order_*'",
-				Flags: []cli.Flag{onFlag(), machineFlag(), likeFlag()},
+				Flags: grantFlags(),
 			}, changeRole(access.RevokeRole)),
 		},
 	}
+}
+
+// everyEndUser is the flag for access.Grant.EveryEndUser.
+const everyEndUser = "every-end-user"
+
+// grantFlags returns the flags that describe a grant.
+func grantFlags() []cli.Flag {
+	return []cli.Flag{onFlag(), machineFlag(), likeFlag(), &cli.BoolFlag{
+		Name:  everyEndUser,
+		Usage: "for the user of an issuer, open all machines of the pattern to each of its end users",
+	}}
 }
 
 func onFlag() cli.Flag {
@@ -134,14 +146,10 @@ func isMissing(ctx context.Context, o connect.Options, name string) bool {
 }
 
 // warnOfClaims warns of a grant with a claim for a user who is not an issuer, and so has no end
-// users, and of a pattern in place of a claim for one who is. The grant is made in both cases.
+// users yet.
 func warnOfClaims(ctx context.Context, o connect.Options, c access.Change) {
 	hasClaim := func(g access.Grant) bool { _, claim, _ := g.Claim(); return claim != "" }
-	claims := slices.ContainsFunc(c.Grants, hasClaim)
-	wide := slices.IndexFunc(c.Grants, func(g access.Grant) bool {
-		return connect.IsPattern(g.Machine) && g.Role != access.Provision
-	})
-	if c.Op == access.RevokeRole || !claims && wide < 0 {
+	if c.Op == access.RevokeRole || !slices.ContainsFunc(c.Grants, hasClaim) {
 		return
 	}
 	s, err := o.OfCluster().Open()
@@ -151,13 +159,7 @@ func warnOfClaims(ctx context.Context, o connect.Options, c access.Change) {
 	defer s.Close()
 	status, err := s.Status(ctx)
 	isIssuer := func(i core.IssuerStatus) bool { return i.Name == c.User }
-	switch hasEndUsers := slices.ContainsFunc(status.Issuers, isIssuer); {
-	case hasEndUsers && wide >= 0:
-		pattern := c.Grants[wide].Machine
-		quote.Fprintf(o.Err, "warning: %s is an issuer, so each of its end users reaches all machines "+
-			"that match %s; to confine each to one, revoke this grant and use a claim, as in --on-machine "+
-			"'%s{tenant}'\n", c.User, pattern, strings.TrimSuffix(pattern, "*"))
-	case err == nil && !hasEndUsers && claims:
+	if err == nil && !slices.ContainsFunc(status.Issuers, isIssuer) {
 		quote.Fprintf(o.Err, "warning: a grant with a claim applies only to end users, and the "+
 			"configuration of node %d has no [issuer.%s]\n", status.Node, c.User)
 	}
@@ -175,6 +177,7 @@ func grants(c *cli.Context, roles []string) (all []access.Grant) {
 		for _, on := range limits("on") {
 			for _, machine := range limits(args.OnMachine) {
 				g := access.Grant{Role: access.Role(role), On: on, Machine: machine, Like: c.String("like")}
+				g.EveryEndUser = c.Bool(everyEndUser)
 				all = append(all, g.Canonical())
 			}
 		}

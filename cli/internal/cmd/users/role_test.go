@@ -23,7 +23,6 @@ func TestGrantWarnsOfALikelyMistake(t *testing.T) {
 	f.Add(t, "model", "", `return { name = "a", version = 1, commands = { c = function() end } }`,
 		directory.Ready)
 	for words, want := range map[string]string{
-		"grant app write --on-machine t-*":                    "reaches all machines that match t-*",
 		"grant app write --on-machine t-{org}":                "",
 		"grant app write --on-machine t-1":                    "",
 		"grant ann write --on-machine t-*":                    "",

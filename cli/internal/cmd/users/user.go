@@ -33,7 +33,7 @@ func newUser(env connect.Env) *cli.Command {
 					"from standard input.\n\n" +
 					"  tidelock user add root --role admin\n" +
 					"  tidelock user add shop --role write --no-password",
-				Flags: append(passwordFlags(), onFlag(), machineFlag(), likeFlag(), &cli.StringSliceFlag{
+				Flags: append(append(passwordFlags(), grantFlags()...), &cli.StringSliceFlag{
 					Name: "role", Usage: "`ROLE` of the user: " + roleNames + "; may be repeated",
 				}),
 			}, withPassword(access.AddUser)),
@@ -83,8 +83,8 @@ func passwordFlags() []cli.Flag {
 func withPassword(op access.Op) action {
 	return func(c *cli.Context, o connect.Options) error {
 		roles := c.StringSlice("role")
-		for _, flag := range []string{"on", args.OnMachine} {
-			if len(c.StringSlice(flag)) > 0 && len(roles) == 0 {
+		for _, flag := range []string{"on", args.OnMachine, everyEndUser} {
+			if c.IsSet(flag) && len(roles) == 0 {
 				return exit.Usagef("--%s needs --role", flag)
 			}
 		}

@@ -38,7 +38,7 @@ var notAdvised = map[string]string{
 	"only the loads that fill a machine make one with routes large": "visitors_unlimited",
 	"no seed sets the time of a log with schedules back":            "schedule_stalled",
 	"a script takes no virtual time":                                "long_command",
-	"tokens never end, and no issuer here has rights": "token_ends open_topics " +
+	"tokens never end, and no issuer here has rights": "token_ends loose_grant " +
 		"unlimited_users",
 	"only a greedy load uses up the keys":                 "keys_low",
 	"only a greedy load floods the port for routes":       "routes_refused",

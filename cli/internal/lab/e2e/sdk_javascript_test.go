@@ -34,7 +34,8 @@ func TestSDKKeepsTenantsApartInJavaScript(t *testing.T) {
 	c.becomeAdmin(t)
 	for _, line := range []string{
 		"machine create org-x --script " + script, "user add app --role write --no-password",
-		"role grant app write --on-machine org-{org}", "access enable",
+		"role grant app write --on-machine org-{org}", "role grant app read --on topic:*",
+		"access enable",
 	} {
 		c.says(t, line, exit.OK, "")
 	}

@@ -172,7 +172,7 @@ func (l *greedyLoad) start(w *whole.World) whole.Load {
 	cc := rules.CrowdConfig{
 		HasRedis: hasRedis, DialFrom: startVisitors(w), Budgets: l.allBudgets, Judge: w.Judge,
 	}
-	addUser(w, l.issuer.Name, "write")
+	l.issuer.addUser(w, "write")
 	cc.Modest = [...]string{
 		addUser(w, "modest1", "write"), l.issuer.Sign("modest2"),
 		addUser(w, "modest3", "write"), l.issuer.Sign("modest4"),

@@ -22,11 +22,17 @@ type issuer struct {
 	serving sync.Once
 }
 
+// addUser gives all end users a role for all machines and topics.
+func (i *issuer) addUser(w *whole.World, role string) {
+	w.Must("user add", i.Name, "--role", role, "--on-machine * --every-end-user --no-password")
+	w.Must("role grant", i.Name, role, "--on topic:* --on-machine * --every-end-user")
+}
+
 // configure adds the issuer to a node. It listens before the first node asks for its keys.
 func (i *issuer) configure(w *whole.World, c *server.Config) {
 	i.serving.Do(func() {
 		w.Cleanup(w.Serve(i.Addr, i.Issuer))
-		w.Allow("open_topics", "unlimited_users") // the loads test what holds without such limits
+		w.Allow("unlimited_users") // the loads test what holds without such limits
 	})
 	if c.Issuers == nil {
 		c.Issuers = map[string]server.Issuer{}

@@ -80,7 +80,7 @@ func (l *webLoad) configure(w *whole.World, c *server.Config) {
 
 func (l *webLoad) start(w *whole.World) whole.Load {
 	w.Cleanup(w.Serve(notifierAddr, &l.notifier))
-	addUser(w, l.issuer.Name, "read")
+	l.issuer.addUser(w, "read")
 	l.clients = rules.StartWeb(w.Create(l.machine), w.Truth, rules.WebConfig{
 		Machine: l.machine.Name, Issuer: l.issuer.Issuer, Reader: addUser(w, "viewer", "read"),
 		Judge: w.Judge,

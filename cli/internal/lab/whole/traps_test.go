@@ -27,13 +27,12 @@ func TestWhyWarnsOfWhatEndUsersMayDo(t *testing.T) {
 				say = function() m:set(1, 1) emit("said", 1) end } }`, 3)
 		must(f.CallOn(1, "chat", "say"))
 		y := guarded(f)
+		y.says("root", "1", "user add app --role read --on-machine * --no-password", "app is an issuer")
 		y.says("root", "1", "user add app --no-password", "OK")
+		y.says("root", "1", "role grant app write --on-machine ch*", "add --every-end-user")
 		for _, step := range []struct{ line, want string }{
 			{"role grant app read --on query:*", ""},
-			{"role grant app write --on-machine ch*", "open_topics unlimited_users"},
-			{"role grant app write --on-machine ch* --on command:* --on topic:*",
-				"open_topics unlimited_users"},
-			{"role revoke app write --on-machine ch*", "unlimited_users"},
+			{"role grant app write --on-machine ch* --every-end-user", "unlimited_users"},
 			{"machine set chat --max-size 1GiB", "unlimited_users"},
 			{"user quota app --connections 8", ""},
 			{"machine set chat --max-size none", "unlimited_users"},
@@ -41,9 +40,7 @@ func TestWhyWarnsOfWhatEndUsersMayDo(t *testing.T) {
 			y.says("root", "1", step.line, "OK")
 			y.Pass(2 * time.Second)
 			report := operator{y.Cluster}.run("123", "cluster why --token-file DIR/root")
-			got := slices.DeleteFunc([]string{"open_topics", "unlimited_users"},
-				func(cause string) bool { return !strings.Contains(report, cause) })
-			if strings.Join(got, " ") != step.want {
+			if strings.Contains(report, "unlimited_users") != (step.want != "") {
 				t.Errorf("after %s: got %s\nwant %q", step.line, report, step.want)
 			}
 		}

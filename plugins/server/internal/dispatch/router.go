@@ -65,7 +65,7 @@ func (t *Router) Submit(requests []core.Request) {
 			t.config.SubmitScript(*first, script, t.submitOne)
 		case first.Kind == core.RequestDirectory:
 			t.config.Directory(*first)
-		case first.Kind == core.RequestChange && t.isChecked():
+		case first.Kind == core.RequestChange && t.isChecked(first):
 			t.config.ChangeMembers(*first) // the guard has refused those of other groups
 		case isForDirectory(first):
 			t.config.Transfer(*first)
@@ -81,9 +81,10 @@ func (t *Router) Submit(requests []core.Request) {
 }
 
 // isChecked reports whether a change of the members concerns more than core.DefaultGroup checks:
-// other machines, or libraries.
-func (t *Router) isChecked() bool {
-	return t.config.Cluster.Directory().IsEnabled() ||
+// other machines, the grants of end users, or libraries.
+func (t *Router) isChecked(r *core.Request) bool {
+	c, _ := core.DecodeChange(r.Data) // the engine refuses what cannot be decoded
+	return t.config.Cluster.Directory().IsEnabled() || c.Level >= core.LevelStrictGrants ||
 		len(replicas.LibrariesOf(t.config.Replicas.Default().Machine())) > 0
 }
 

@@ -20,17 +20,20 @@ type identity struct {
 	claims  string // empty unless it is an end user
 
 	naming    access.Claims // all claims of an end user that can name a machine
-	templates *templates    // nil unless it is an end user
+	templates *templates    // of the policy that has account; nil unless it is an end user
 
 	claimNames []string // see access.Identity
 }
 
 func (who *identity) may(a core.Action) bool {
+	if who.claims == "" {
+		return who.account.May(a)
+	}
 	naming := who.naming
-	if who.templates != nil && who.templates.names[a.Machine] {
+	if who.templates.names[a.Machine] {
 		naming = nil
 	}
-	return (who.claims == "" || access.IsForEndUsers(a)) && who.account.MayWith(a, naming)
+	return who.templates.policy.AllowsEndUser(who.account, a, naming)
 }
 
 // refusalOf returns the refusal of an intent. A client looks a machine up before it drops it, so
@@ -57,10 +60,14 @@ func (who *identity) refusalOf(in *intent) *core.Failure {
 func (who *identity) refusal(a core.Action) *core.Failure {
 	anything := core.Action{Kind: access.Cluster, Name: access.Describe, Machine: a.Machine}
 	if who.claims == "" || who.may(anything) {
-		return access.Forbidden(who.name, a)
+		f := access.Forbidden(who.name, a)
+		if a.Kind == access.Topic && access.IsForEndUsers(a) && who.account.MayWith(a, who.naming) {
+			f.Message += "; end users get only the topics that a grant names with --on"
+		}
+		return f
 	}
 	f := access.Forbidden(who.name, anything)
-	if who.account.MayWith(anything, who.naming) {
+	if who.templates.policy.AllowsEndUser(who.account, anything, who.naming) {
 		f.Message += "; it is a template, which a claim never opens"
 		return f
 	}

@@ -14,26 +14,34 @@ func withRights(issuers []core.IssuerStatus, p *access.Policy) []core.IssuerStat
 	issuers = slices.Clone(issuers)
 	for i := range issuers {
 		s, u := &issuers[i], p.User(issuers[i].Name)
+		s.LooseGrants = p.LooseGrants(s.Name)
 		if u == nil || !p.Enabled {
 			continue
 		}
 		s.HasQuota = u.Quota.Connections > 0
 		for _, g := range u.Grants {
-			machines := cmp.Or(g.Machine, core.DefaultMachine)
-			if g.Machine == "" && (g.Role == access.Admin || g.Role == access.Operate) {
+			machines := g.Machine
+			if machines == "" && g.Role == access.Admin && p.Opens(u, g, "*") {
 				machines = "*"
 			}
 			if prefix, claim, _ := g.Claim(); claim != "" {
 				machines = prefix + "*"
 			}
-			if g.On == "" && g.Role != access.Gateway && g.Role != access.Provision {
-				s.Watches = append(s.Watches, machines)
-			}
-			if (g.Role == access.Write || g.Role == access.Admin) &&
+			machines = cmp.Or(machines, core.DefaultMachine)
+			if (g.Role == access.Write || g.Role == access.Admin) && p.Opens(u, g, machines) &&
 				(g.On == "" || strings.HasPrefix(g.On, access.Command+":")) {
 				s.Writes = append(s.Writes, machines)
 			}
 		}
 	}
 	return issuers
+}
+
+// checkGrants returns an error for a grant that would open nothing to the end users of its user.
+func (g *Guard) checkGrants(c *access.Change) error {
+	isItsIssuer := func(i core.IssuerStatus) bool { return i.Name == c.User }
+	if !slices.ContainsFunc(g.config.Issuers.Status(), isItsIssuer) {
+		return nil
+	}
+	return c.CheckForEndUsers()
 }

@@ -17,6 +17,7 @@ const (
 	callStats   = 4 // see replicas.Set.AnswerReport
 
 	callCommands = 5 // nothing → see Config.Commands
+	callIssuers  = 6 // nothing → Config.Issuers
 )
 
 // AskCommands returns the result of Config.Commands at a member.
@@ -42,6 +43,8 @@ func (o *Operations) AnswerCall(
 		return directory.Encode(o.recoverer.report(g)), nil
 	case kind == callCommands:
 		return o.commands, nil
+	case kind == callIssuers:
+		return directory.Encode(o.issuers), nil
 	case kind == callFacts:
 		return o.inventory.answer(data)
 	case kind != callRecover || json.Unmarshal(data, &h) != nil || h.Request.Plan ||

@@ -25,12 +25,15 @@ const (
 	codeUnsafe = "unsafe"
 )
 
-// ChangeMembers submits a core.RequestChange of a cluster that has a directory.
+// ChangeMembers checks a core.RequestChange of core.DefaultGroup, and submits it.
 func (o *Operations) ChangeMembers(r core.Request) {
 	o.tasks.run(r, func(ctx context.Context) {
 		if c, err := core.DecodeChange(r.Data); err == nil { // else the engine refuses it
 			if err = o.recoverer.checkRemoval(ctx, c, r.Local); err == nil {
 				err = o.scripts.checkVoters(ctx, c)
+			}
+			if err == nil {
+				err = o.checkGrants(ctx, c)
 			}
 			if err != nil {
 				answer.With(&r, nil, err)

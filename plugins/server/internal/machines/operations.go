@@ -33,7 +33,8 @@ type Config struct {
 	Webhooks       map[string]access.Machines // the machines that may use each
 	UnsignedRoutes bool                       // a script may name any webhook
 
-	Commands []byte // the node's report of the commands of its default machine
+	Commands []byte   // the node's report of the commands of its default machine
+	Issuers  []string // the names of its issuers
 
 	Libraries    []core.LibraryStatus     // those of the program that are not built in
 	RoomBytes    func() int64             // see placement.Offer
@@ -60,7 +61,8 @@ type Config struct {
 // each as a task, and passes it to the part that has the job. Its methods may be called from
 // several goroutines.
 type Operations struct {
-	commands []byte // see Config
+	commands []byte   // see Config
+	issuers  []string // likewise
 
 	id       core.NodeID
 	cluster  *cluster.State
@@ -88,6 +90,7 @@ func New(c Config, n *node.Node) *Operations {
 	o := &Operations{
 		id: c.Node, cluster: c.Cluster, replicas: c.Replicas, relay: c.Relay, notes: c.Unrestored,
 		tasks: newTasks(), inventory: in, scripts: sc, mover: mv, recoverer: rc, commands: c.Commands,
+		issuers: c.Issuers,
 	}
 	pr := newProvisioner(o.tasks.ctx, c, ed, cr)
 	o.verbs = map[directory.Verb]verb{
