@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 	"io"
+	"maps"
+	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
@@ -63,6 +65,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		ReplicaBytes: func(g core.GroupID) int64 { return p.cluster.Group(g).DiskBytes },
 		Memory:       p.keeper.MemoryStatus, ReplicaMemory: p.keeper.MemoryOf,
 		GrowthBytes: p.growthBytes, Unrestored: p.notes,
+		Issuers:  slices.Sorted(maps.Keys(c.Issuers)),
 		StatusAt: client.Config{Dial: c.DialNodes()}.StatusAt,
 	}, n)
 	below = dispatch.NewRouter(dispatch.Config{
