@@ -94,7 +94,8 @@ func (p *Policy) Stored(c Change) Change {
 			hasMark = u != nil && u.hasMarkOf(g)
 		}
 		g.EveryEndUser = false
-		if c.Grants = append(c.Grants, g); hasMark {
+		c.Grants = append(c.Grants, g)
+		if hasMark {
 			g.On = markPrefix + g.On
 			c.Grants = append(c.Grants, g)
 		}
@@ -105,7 +106,8 @@ func (p *Policy) Stored(c Change) Change {
 // Listed returns the grants of the user as they were given, with EveryEndUser in place of marks.
 func (u *User) Listed() (list []Grant) {
 	for _, g := range u.Grants {
-		if g.EveryEndUser = u.hasMarkOf(g); !g.isMark() {
+		if !g.isMark() {
+			g.EveryEndUser = u.hasMarkOf(g)
 			list = append(list, g)
 		}
 	}

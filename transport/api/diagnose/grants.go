@@ -70,7 +70,7 @@ func replaceGrant(user string, old access.Grant, l core.LooseGrant) []Step {
 	grant := roleCommand("grant", user, g, on...)
 	if l.LosesMachines {
 		grant.Fill = []string{g.Machine}
-		grant = grant.saying("with one machine, or a name with a claim, such as %s{tenant}",
+		grant = grant.saying("with a MACHINE that has a claim, such as %s{tenant}",
 			cmp.Or(strings.TrimSuffix(old.Machine, "*"), "tenant-"))
 	}
 	return []Step{grant, roleCommand("revoke", user, old, old.On)}
