@@ -46,10 +46,10 @@ func looseGrants(v *View) (list []Finding) {
 func confirmGrant(user string, g access.Grant, l core.LooseGrant) (steps []Step) {
 	if l.LosesMachines {
 		g.EveryEndUser = true
-		steps = append(steps, roleCommand("grant", user, g, g.On))
+		steps = append(steps, grantRole(user, g, g.On))
 	}
 	if l.LosesTopics {
-		steps = append(steps, roleCommand("grant", user, g, access.Topic+":*"))
+		steps = append(steps, grantRole(user, g, access.Topic+":*"))
 	}
 	return steps
 }
@@ -67,18 +67,23 @@ func replaceGrant(user string, old access.Grant, l core.LooseGrant) []Step {
 			g.Role = access.Write
 		}
 	}
-	grant := roleCommand("grant", user, g, on...)
+	grant := grantRole(user, g, on...)
 	if l.LosesMachines {
 		grant.Fill = []string{g.Machine}
 		grant = grant.saying("with a MACHINE that has a claim, such as %s{tenant}",
 			cmp.Or(strings.TrimSuffix(old.Machine, "*"), "tenant-"))
 	}
-	return []Step{grant, roleCommand("revoke", user, old, old.On)}
+	revoke := run("tidelock role revoke %s %s", user, string(old.Role))
+	return []Step{grant, revoke.withGrant(old, old.On)}
 }
 
-// roleCommand returns the command that grants or revokes g, with some patterns in place of its On.
-func roleCommand(verb, user string, g access.Grant, on ...string) Step {
-	s := run("tidelock role %s %s %s", verb, user, string(g.Role))
+// grantRole returns the command that grants g, with some patterns in place of its On.
+func grantRole(user string, g access.Grant, on ...string) Step {
+	return run("tidelock role grant %s %s", user, string(g.Role)).withGrant(g, on...)
+}
+
+// withGrant adds the flags of g to a command, with some patterns in place of its On.
+func (s Step) withGrant(g access.Grant, on ...string) Step {
 	for _, pattern := range slices.DeleteFunc(on, func(p string) bool { return p == "" }) {
 		s.Command = append(s.Command, "--on", pattern)
 	}
