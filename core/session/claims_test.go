@@ -150,3 +150,36 @@ func TestDigestsCoverTheClaims(t *testing.T) {
 		t.Errorf("got %v and %v", a.Digests(nil), b.Digests(nil))
 	}
 }
+
+func TestOrderOfAListIsIgnoredFromItsLevelOn(t *testing.T) {
+	const first, second = `{"groups":["b","a"]}`, `{"groups":["a","b"]}`
+	w, m := &writer{}, atLevel(core.LevelUnorderedClaims-1, &tape{})
+	got := apply(t, m, w.open(), withClaims(first, w.keyed("old", "a")),
+		withClaims(second, w.keyed("old", "a")))
+	m.SetLevel(core.LevelUnorderedClaims)
+	got = append(got, apply(t, m, withClaims(first, w.keyed("old", "a")),
+		withClaims(first, w.keyed("new", "a")), withClaims(second, w.keyed("new", "a")),
+		withClaims(`{"groups":["a"]}`, w.keyed("new", "a")),
+		withClaims(second, w.call(1, 1, 0, "a")), withClaims(first, w.call(1, 1, 0, "a")))...)
+	want := []string{"id1", "1", CodeKeyReused, "1", "2", "2", CodeKeyReused, "3", "3"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// TestSortedClaims has results that must never change, because their hashes are replicated.
+func TestSortedClaims(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"b":[2,1],"a":[]}`:              `{"b":[1,2],"a":[]}`,
+		`{"realm":{"roles":["y","x"]}}`:   `{"realm":{"roles":["x","y"]}}`,
+		`{"a":[{"k":[3,2]},{"k":[4,1]}]}`: `{"a":[{"k":[1,4]},{"k":[2,3]}]}`,
+		`{"a":["z\",[b","\\","]"]}`:       `{"a":["\\","]","z\",[b"]}`,
+		`{"a":"[2,1]","b":[1,1,"1"]}`:     `{"a":"[2,1]","b":["1",1,1]}`,
+
+		`{"a":[2,1`: `{"a":[1,2`, `["\`: `["\`, `[`: `[`, `],[`: `],[`,
+	} {
+		if got, rest := cutSorted(text); got+rest != want {
+			t.Errorf("%s: got %s, want %s", text, got+rest, want)
+		}
+	}
+}

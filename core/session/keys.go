@@ -140,7 +140,7 @@ func (m *Machine) applyKeyed(
 		return append(dst, core.Result{Failure: f}), err
 	}
 	k = &key{name: name, index: e.Index, time: e.Time, command: sum, pending: true}
-	k.claims = from.claims
+	k.claims = from.claims.recorded
 	to := target{index: len(dst), key: k, staged: t.large.stage(), room: MaxValueBytes}
 	k.staged = to.staged
 	if charged != "" {

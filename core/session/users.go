@@ -13,7 +13,7 @@ import (
 type sender struct {
 	user   string
 	born   core.Index // see access.Stamp
-	claims claimsHash
+	claims sentClaims
 }
 
 // maxOwner bounds the result of sender.owner, in bytes.
