@@ -929,8 +929,12 @@ function claimsOf(token) {
   return new Map(claims.filter(([, v]) => v !== null).map(([name, v]) => [name.slice(1), v]));
 }
 function sorted(_, value) {
-  if (typeof value !== "object" || value === null || Array.isArray(value))
+  if (typeof value !== "object" || value === null)
     return value;
+  if (Array.isArray(value)) {
+    const items = value.map((item) => ({ item, text: JSON.stringify(item) }));
+    return items.sort((a, b) => a.text < b.text ? -1 : 1).map(({ item }) => item);
+  }
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
 }
 var bytesOf = (base64url) => atob(base64url.replace(/-/g, "+").replace(/_/g, "/"));

@@ -58,8 +58,13 @@ function claimsOf(token: string): Map<string, unknown> {
   return new Map(claims.filter(([, v]) => v !== null).map(([name, v]) => [name.slice(1), v]));
 }
 
+/** Sorts members, and lists too: an issuer may list the same groups in another order each time. */
 function sorted(_: string, value: unknown): unknown {
-  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) {
+    const items = value.map((item: unknown) => ({ item, text: JSON.stringify(item) }));
+    return items.sort((a, b) => (a.text < b.text ? -1 : 1)).map(({ item }) => item);
+  }
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 

@@ -219,6 +219,15 @@ check("a session serves the renewals of its token, and no other tenant", async (
   }
 });
 
+check("the order of a list does not make a token another tenant's", async (c, client) => {
+  for (const [tenants, sessions] of [["1,2", 1], ["2,1", 1], ["2,3", 2]]) {
+    client.token = jwt(`"tenant":[${tenants}]`);
+    await client.call("a");
+    assert.equal(c.sessions, sessions);
+    await sleep(600);
+  }
+});
+
 check("an invalid renewal is refused, and costs the valid token nothing", async (c, client) => {
   const [valid, invalid] = [jwt('"exp":1'), jwt('"exp":2')];
   const isInvalid = ({ headers }) => headers.Authorization === `Bearer ${invalid}`;

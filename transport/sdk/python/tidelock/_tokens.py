@@ -147,6 +147,15 @@ def _claims_of(token: Secret) -> Dict[str, str]:
         _, payload, _ = token.split(".")
         claims = json.loads(base64.urlsafe_b64decode(payload + "=="),
                             parse_float=lambda digits: {"@number": digits})
-        return {name: _dump_claim(value) for name, value in claims.items()
+        return {name: _dump_claim(_sorted(value)) for name, value in claims.items()
                 if value is not None and name not in _RENEWED_CLAIMS}
     return {}
+
+
+def _sorted(value: object) -> object:
+    """Sorts all lists: an issuer may list the same groups in another order each time."""
+    if isinstance(value, list):
+        return sorted(map(_sorted, value), key=_dump_claim)
+    if isinstance(value, dict):
+        return {name: _sorted(member) for name, member in value.items()}
+    return value
