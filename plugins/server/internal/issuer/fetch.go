@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -28,6 +29,15 @@ const (
 const (
 	discovery = "the discovery document"
 	keysName  = "the key set"
+)
+
+// The members of a key that verifying uses, in general and by the type of the key. The decoder sees
+// no others: it would refuse a key for a certificate or a thumbprint that it cannot read.
+var (
+	usedMembers   = []string{"kty", "use", "alg"}
+	publicMembers = map[string][]string{
+		"RSA": {"n", "e"}, "EC": {"crv", "x", "y"}, "OKP": {"crv", "x"},
+	}
 )
 
 // fetchError says why keys cannot be fetched.
@@ -71,21 +81,30 @@ func (i *issuer) fetch(ctx context.Context) (*keySet, *fetchError) {
 
 // parseKey returns a key, or its id and why it cannot verify tokens.
 func parseKey(text []byte) (k jose.JSONWebKey, reason string) {
-	var members struct {
-		ID         string   `json:"kid"`
-		Operations []string `json:"key_ops"`
+	var members map[string]json.RawMessage // a struct would also match KID
+	var id, kind, private string
+	var operations []string
+	_ = json.Unmarshal(text, &members)
+	for name, into := range map[string]any{
+		"kid": &id, "kty": &kind, "d": &private, "key_ops": &operations,
+	} {
+		_ = json.Unmarshal(members[name], into) // one of another type stays empty
 	}
-	_ = json.Unmarshal(text, &members) // one of another type stays empty
-	if err := k.UnmarshalJSON(text); err != nil {
-		return jose.JSONWebKey{KeyID: members.ID}, fmt.Sprintf("the key cannot be read: %.150v", err)
-	}
+	maps.DeleteFunc(members, func(name string, _ json.RawMessage) bool {
+		return !slices.Contains(usedMembers, name) && !slices.Contains(publicMembers[kind], name)
+	})
+	text, _ = json.Marshal(members) // they were decoded from JSON
+	err := k.UnmarshalJSON(text)
+	k.KeyID = id
 	isForSignatures := func(op string) bool { return op == "verify" || op == "sign" }
 	switch r, isRSA := k.Key.(*rsa.PublicKey); {
-	case !k.IsPublic():
+	case private != "" || kind == "oct":
 		reason = "the key is private or symmetric, so anyone can sign with it"
+	case err != nil:
+		reason = fmt.Sprintf("the key cannot be read: %.150v", err)
 	case k.Use != "" && k.Use != "sig":
 		reason = fmt.Sprintf("the use of the key is %.20q, want sig", k.Use)
-	case len(members.Operations) > 0 && !slices.ContainsFunc(members.Operations, isForSignatures):
+	case len(operations) > 0 && !slices.ContainsFunc(operations, isForSignatures):
 		reason = "key_ops of the key lacks verify"
 	case k.Algorithm != "" && !slices.Contains(algorithms, jose.SignatureAlgorithm(k.Algorithm)):
 		reason = fmt.Sprintf("the algorithm %.20q of the key is not supported", k.Algorithm)

@@ -113,8 +113,11 @@ func TestReasonsForNotUsingAKey(t *testing.T) {
 	public := `{"kid":"k","kty":"OKP","crv":"Ed25519","x":"` + x + `"`
 	for text, want := range map[string]string{
 		public + `}`: "", public + `,"key_ops":["verify"],"other":1}`: "",
+		public + `,"x5c":["AAAA"],"x5t":"a=","x5t#S256":7,"x5u":"%"}`: "",
+		public + `,"x5c":"AAAA","n":1,"y":{},"KID":[],"use":null}`:    "",
 
 		public + `,"key_ops":["encrypt"]}`:       "key_ops",
+		public + `,"d":"` + x + `"}`:             "private",
 		public + `,"use":"enc"}`:                 `"enc", want sig`,
 		public + `,"alg":"ECDH-ES"}`:             "not supported",
 		`{"kid":"k","kty":"oct","k":"c2VjcmV0"}`: "symmetric",
