@@ -117,6 +117,10 @@ type NodeStatus struct {
 	Peers   []PeerStatus  `json:"peers,omitempty"`  // the other nodes, ascending
 	Script  *ScriptStatus `json:"script,omitempty"` // only if the running and local scripts differ
 
+	// AgreedTime is Time corrected by the clocks of the voters. Credentials expire by it. Versions
+	// before 0.10 report none.
+	AgreedTime int64 `json:"agreed_time_ns,omitempty"`
+
 	// Memory is nil for a gateway.
 	Memory *MemoryStatus `json:"memory,omitempty"`
 

@@ -88,7 +88,8 @@ func (h *Handler) mayVote(m *core.MemberStatus) bool {
 }
 
 // recordContacts records the senders of messages. It drops InstallSnapshot messages of peers: the
-// node makes that message itself once it has received the body, in receiving.deliver.
+// node makes that message itself once it has received the body, in receiving.deliver. It also takes
+// out the answers to compareClocks.
 func (h *Handler) recordContacts(messages []core.Message) {
 	last := core.NodeID(0)
 	for i := range messages {
@@ -96,7 +97,7 @@ func (h *Handler) recordContacts(messages []core.Message) {
 			last = from
 			h.recordContact(from)
 		}
-		if messages[i].Kind == core.MsgSnapshot {
+		if messages[i].Kind == core.MsgSnapshot || h.takeClockReport(&messages[i]) {
 			messages[i] = core.Message{}
 		}
 	}

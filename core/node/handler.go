@@ -209,6 +209,7 @@ func (h *Handler) carryOut(out *engine.Effects) {
 	}
 	h.warnLeaderless()
 	h.greet()
+	h.compareClocks()
 	h.updateReach()
 	for i := range out.Findings {
 		h.logFinding(&out.Findings[i])
@@ -319,6 +320,9 @@ func (h *Handler) status(groups []core.GroupStatus) core.NodeStatus {
 	status := core.NodeStatus{
 		Node: h.config.Engine.Node, Cluster: h.config.Cluster, Version: h.config.Version,
 		Groups: groups, Time: h.config.Clock.Wall(), DiskID: h.config.Engine.Disk,
+	}
+	if c := h.config.Agreed; c != nil {
+		status.AgreedTime = c.Wall()
 	}
 	if history := h.engine.History(); history.ID != 0 {
 		status.History = &history
