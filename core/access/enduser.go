@@ -1,6 +1,7 @@
 package access
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -41,6 +42,31 @@ func MaxSecret(token string) int {
 		return core.MaxJWTLength
 	}
 	return core.MaxCredentialLength
+}
+
+// longForm is the form of a token that stands for one that is too long: its size, and the limit.
+const longForm = "too-long:%d:%d"
+
+// WithinLimit returns a token that has at most limit bytes, or else a short one that stands for it
+// on the way to a node. Only the node may refuse it: while access control is off, it is ignored.
+func WithinLimit(token string, limit int) string {
+	if len(token) > limit {
+		return fmt.Sprintf(longForm, len(token), limit)
+	}
+	return token
+}
+
+// WrongToken returns the refusal of a token that is neither valid nor a JSON Web Token.
+func WrongToken(token string) *core.Failure {
+	message := "the token is wrong, has expired or was revoked"
+	var size, limit int
+	if _, err := fmt.Sscanf(token, longForm, &size, &limit); err == nil {
+		message = fmt.Sprintf("the token has %d bytes, at most %d", size, limit)
+		if limit == core.MaxCredentialLength {
+			message += " unless it is a JWT"
+		}
+	}
+	return &core.Failure{Code: core.CodeUnauthenticated, Message: message}
 }
 
 // Account returns the stored user whose roles a user or an end user has, or nil.

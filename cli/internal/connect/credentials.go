@@ -131,7 +131,8 @@ func secretOf(flag, path, given string) (string, error) {
 // ReadSecret reads one line of UTF-8 or UTF-16, without a byte order mark and the end of the line.
 // It ignores blank lines. Spaces in the line are kept, because a password may have them.
 func ReadSecret(r io.Reader) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(plain.NewReader(r), 4*core.MaxJWTLength))
+	const maxFileBytes = 4 * core.MaxJWTLength
+	data, err := io.ReadAll(io.LimitReader(plain.NewReader(r), maxFileBytes))
 	secret := ""
 	for line := range strings.Lines(string(data)) {
 		if strings.TrimSpace(line) != "" {
@@ -144,8 +145,10 @@ func ReadSecret(r io.Reader) (string, error) {
 		return "", err
 	case secret == "":
 		return "", errors.New("it is empty")
+	case len(data) == maxFileBytes:
+		return "", fmt.Errorf("it has %d bytes or more, at most %d", len(data), core.MaxJWTLength)
 	case len(secret) > access.MaxSecret(secret):
-		return "", fmt.Errorf("it has more than %d bytes", access.MaxSecret(secret))
+		return "", fmt.Errorf("it has %d bytes, at most %d", len(secret), access.MaxSecret(secret))
 	case !utf8.ValidString(secret) || strings.ContainsFunc(secret, unicode.IsControl):
 		return "", errors.New("it must be one line of UTF-8 text")
 	}
