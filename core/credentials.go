@@ -20,8 +20,8 @@ type Credentials struct {
 
 // Limits of Credentials, in bytes.
 const (
-	MaxCredentialLength = 255     // of each field
-	MaxJWTLength        = 8 << 10 // instead, of a Token that is a JSON Web Token
+	MaxCredentialLength = 255      // of each field
+	MaxJWTLength        = 16 << 10 // instead, of a Token that is a JSON Web Token
 )
 
 // Key returns a value that is equal for clients that present the same credentials, on any

@@ -30,14 +30,14 @@ func Credentials(header []string, state *tls.ConnectionState) *core.Credentials 
 	scheme, text, _ := strings.Cut(header[0], " ")
 	switch text = strings.TrimSpace(text); {
 	case strings.EqualFold(scheme, "Bearer"):
-		c.Token = text
+		c.Token = access.WithinLimit(text, access.MaxSecret(text))
 	case strings.EqualFold(scheme, "Basic"):
 		if pair, err := base64.StdEncoding.DecodeString(text); err == nil {
 			c.User, c.Password, _ = strings.Cut(string(pair), ":")
 		}
 	}
 	switch {
-	case len(header) > 1, c.Token == "" && c.User == "", len(c.Token) > access.MaxSecret(c.Token):
+	case len(header) > 1, c.Token == "" && c.User == "":
 		*c = core.Credentials{Token: invalidToken}
 	case max(len(c.User), len(c.Password)) > core.MaxCredentialLength:
 		*c = core.Credentials{User: invalidUser, Password: invalidUser}

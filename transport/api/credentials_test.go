@@ -21,7 +21,7 @@ func TestHeaderTakesPrecedenceOverCertificate(t *testing.T) {
 		{[]string{"bearer  t"}, core.Credentials{Token: "t"}}, {[]string{Authorization(&ann)}, ann},
 		{[]string{""}, invalid}, {[]string{"Basic !"}, invalid}, {[]string{"Digest x"}, invalid},
 		{[]string{"Bearer a", "Bearer b"}, invalid},
-		{[]string{"Bearer " + strings.Repeat("t", 256)}, invalid},
+		{[]string{"Bearer " + strings.Repeat("t", 256)}, core.Credentials{Token: "too-long:256:255"}},
 		{[]string{Authorization(&core.Credentials{User: "a", Password: strings.Repeat("p", 256)})},
 			core.Credentials{User: invalidUser, Password: invalidUser}},
 	} {

@@ -1,7 +1,10 @@
 package client
 
 import (
+	"cmp"
+
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
@@ -10,6 +13,10 @@ import (
 // holds mu.
 func (c *conn) appendFrame(r *wire.Request) {
 	n := len(r.Credentials)
+	if n > c.maxToken {
+		c.out = c.withinLimit(*r).AppendFrame(c.out)
+		return
+	}
 	fitsSlot := n > core.MaxCredentialLength && n <= wire.MaxSlotBytes
 	if !fitsSlot || c.slots == nil || r.Op == wire.OpStatus {
 		c.out = r.AppendFrame(c.out)
@@ -18,6 +25,16 @@ func (c *conn) appendFrame(r *wire.Request) {
 	short := *r
 	short.Credentials = c.slotOf(r.Credentials)
 	c.out = short.AppendFrame(c.out)
+}
+
+// withinLimit replaces a token that the server cannot decode. It would close the connection, which
+// may carry the requests of many users.
+func (c *conn) withinLimit(r wire.Request) *wire.Request {
+	from, _ := wire.DecodeCredentials(r.Credentials, "") // this client has encoded them
+	if short := access.WithinLimit(from.Token, c.maxToken); short != from.Token {
+		r.Credentials, _ = wire.EncodeCredentials(core.Credentials{Token: short})
+	}
+	return &r
 }
 
 // slotOf returns the encoded slot of credentials. If they have none, it appends the frame that
@@ -39,7 +56,7 @@ func (c *conn) slotOf(credentials []byte) []byte {
 
 // adopt records whether the server is too old: it has slots if and only if it is of 0.9 or later.
 func (c *conn) adopt(o wire.Origin) {
-	c.isTooOld = !o.Slots
+	c.isTooOld, c.maxToken = !o.Slots, cmp.Or(o.MaxToken, wire.FormerMaxToken)
 	if o.Slots {
 		c.slots = map[*byte][]byte{}
 	}

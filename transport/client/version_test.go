@@ -79,3 +79,25 @@ func TestNodeBefore09IsPassedOver(t *testing.T) {
 		}
 	}
 }
+
+// TestNodeOf09GetsNoTokenThatItCannotDecode for which it would close the connection.
+func TestNodeOf09GetsNoTokenThatItCannotDecode(t *testing.T) {
+	hi := wire.Origin{LongTokens: true, Slots: true}.Append(welcome.Append(nil))
+	address := scripted(t, hi, func(link net.Conn) {
+		frames := wire.NewReader(link, 1<<20)
+		for payload, err := frames.Next(); err == nil; payload, err = frames.Next() {
+			var r wire.Request
+			_ = r.Decode(payload)
+			from, _ := wire.DecodeCredentials(r.Credentials, "")
+			_, _ = link.Write((&wire.Reply{ID: r.ID, Value: []byte(from.Token)}).AppendFrame(nil))
+		}
+	})
+	c, r := open(t, client.Config{Endpoints: []string{address}}), get("x")
+	longest := "a.b." + strings.Repeat("c", wire.FormerMaxToken-4)
+	for token, want := range map[string]string{longest: longest, longest + "c": "too-long:8193:8192"} {
+		r.Credentials = &core.Credentials{Token: token}
+		if reply, err := c.Do(t.Context(), r); err != nil || string(reply.Value) != want {
+			t.Errorf("%d bytes: got %.20q, %v", len(token), reply.Value, err)
+		}
+	}
+}

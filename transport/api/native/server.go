@@ -178,7 +178,10 @@ func (s *Server) admit(link net.Conn) {
 
 // origin returns the history and the cluster of the node.
 func (s *Server) origin() wire.Origin {
-	return wire.Origin{History: s.config.History(), Name: s.name, LongTokens: true, Slots: true}
+	return wire.Origin{
+		History: s.config.History(), Name: s.name, LongTokens: true, Slots: true,
+		MaxToken: core.MaxJWTLength,
+	}
 }
 
 // status returns the status of a service, with the clients of the node.

@@ -22,7 +22,7 @@ const (
 	inputBytes     = 16 << 10 // the usual size of the buffer
 	maxInputBytes  = 8 << 20
 	maxSkipBytes   = 512 << 20 // of a command that is read only to be refused
-	maxInlineBytes = 8 << 10   // of a command that is a plain line
+	maxInlineBytes = 20 << 10  // of a command that is a plain line, such as AUTH with a JWT
 )
 
 // protocolError ends a connection. Its text is sent to the client.

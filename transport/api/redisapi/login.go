@@ -53,8 +53,8 @@ func (c *conn) authenticate(name, password string) error {
 	if name == "default" {
 		most = access.MaxSecret(password)
 	}
-	if max(len(name), len(password)) > most {
-		return errorf("WRONGPASS a user or password has at most %d bytes", most)
+	if n := max(len(name), len(password)); n > most {
+		return errorf("WRONGPASS a user, password or token has %d bytes, at most %d", n, most)
 	}
 	who := &core.Credentials{User: name, Password: password, Address: c.link.RemoteAddr().String()}
 	if name == "default" {

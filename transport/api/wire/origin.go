@@ -17,6 +17,9 @@ const VersionOrigin = 2
 // MaxOriginBytes bounds an encoded Origin.
 const MaxOriginBytes = 4 << 10
 
+// FormerMaxToken is the Origin.MaxToken of a server that states none.
+const FormerMaxToken = 8 << 10
+
 // Origin is the history and the cluster of a server.
 type Origin struct {
 	core.History        // zero: not known yet
@@ -24,6 +27,9 @@ type Origin struct {
 	// LongTokens means that the server decodes tokens longer than core.MaxCredentialLength. All
 	// servers do, but clients of 0.9 send no such token without it.
 	LongTokens bool `json:"long_tokens,omitempty"`
+	// MaxToken is the size of the longest token that the server decodes. Release 0.9 states none, and
+	// has FormerMaxToken.
+	MaxToken int `json:"max_token,omitempty"`
 	// Slots means that the server knows OpRemember, as all do from release 0.9 on.
 	Slots bool `json:"slots,omitempty"`
 

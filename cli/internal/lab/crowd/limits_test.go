@@ -109,7 +109,7 @@ var limits = []struct {
 		func(_ protocol, n int) []byte { return grpcRequest("Query", padded(n), false) }},
 	{"bytes of a compressed message", "grpc", 16 << 20, "16777216",
 		func(_ protocol, n int) []byte { return grpcRequest("Query", padded(n), true) }},
-	{"bytes of a plain line", "redis", 8 << 10, "8192", func(_ protocol, n int) []byte {
+	{"bytes of a plain line", "redis", 20 << 10, "20480", func(_ protocol, n int) []byte {
 		return []byte("PING " + text(n-len("PING \r")) + "\r\n")
 	}},
 	{"bytes of a channel", "redis", 256, "256",
