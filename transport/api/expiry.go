@@ -34,12 +34,21 @@ func Expiry(from *core.Credentials) (time.Time, bool) {
 	return time.Unix(int64(min(seconds, maxExpiry)), 0), true
 }
 
+// AgreedTime returns the time by which the cluster lets credentials expire. g is the guard of the
+// default machine. If it does not know that time, or is nil, this is the time of the host.
+func AgreedTime(g core.Guard) time.Time {
+	if clock, ok := g.(interface{ AgreedTime() time.Time }); ok {
+		return clock.AgreedTime()
+	}
+	return time.Now()
+}
+
 // atExpiry returns a channel that receives once the token of ctx has expired, or nil. A stream then
 // sends a query, and ends if the node refuses it: only nodes know whether access control is on.
-func atExpiry(ctx context.Context) <-chan time.Time {
+func atExpiry(ctx context.Context, g core.Guard) <-chan time.Time {
 	expires, ok := Expiry(core.CredentialsOf(ctx))
 	if !ok {
 		return nil
 	}
-	return time.After(time.Until(expires.Add(lateTime)))
+	return time.After(expires.Add(lateTime).Sub(AgreedTime(g)))
 }

@@ -22,7 +22,7 @@ func TestExpiry(t *testing.T) {
 		}
 	}
 	synctest.Test(t, func(t *testing.T) {
-		at := <-atExpiry(core.WithCredentials(t.Context(), tokenWith(`{"exp":946684803}`)))
+		at := <-atExpiry(core.WithCredentials(t.Context(), tokenWith(`{"exp":946684803}`)), nil)
 		if want := time.Unix(946684803, 0).Add(lateTime); !at.Equal(want) {
 			t.Errorf("got %v, want %v", at, want)
 		}

@@ -63,12 +63,17 @@ func (s *Streams) Follow(
 	if err != nil {
 		return s.explain(err)
 	}
+	end, err := CountWaiting(ctx, s.guard, 0)
+	if err != nil {
+		return err
+	}
+	defer end()
 	c := follower{last: tagged{Answer: Answer{Version: seen}}, yield: yield}
 	f, leave := s.subscribe(ctx, r, tagged{Answer: first})
 	defer leave()
 	alive := time.NewTicker(AliveTime)
 	defer alive.Stop()
-	expired := atExpiry(ctx)
+	expired := atExpiry(ctx, s.guard)
 	var read *update
 	for err = c.confirm(tagged{Answer: first}, nil); err == nil; {
 		held.Release()

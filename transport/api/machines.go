@@ -166,10 +166,9 @@ type Machines struct {
 // default machine, or nil.
 func NewMachines(s core.Service, g core.Guard) *Machines {
 	ms := &Machines{
-		host: s, first: &Machine{Service: Batched(s), Guard: g, Streams: NewStreams(s)},
+		host: s, first: &Machine{Service: Batched(s), Guard: g, Streams: NewGuardedStreams(s, g)},
 		kept: map[core.MachineService]*Machine{},
 	}
-	ms.first.Streams.quota, _ = g.(waitCounter)
 	ms.ctx, ms.cancel = context.WithCancel(context.Background())
 	return ms
 }
@@ -228,10 +227,10 @@ func (ms *Machines) use(name string, view core.MachineService) (*Machine, error)
 		return nil, fmt.Errorf("%w: %d machines are in use through this API", core.ErrBusy, maxMachines)
 	}
 	m := &Machine{
-		Name: name, Service: Batched(view), Guard: view, Streams: NewStreams(view),
-		owner: ms, view: view, evicted: make(chan struct{}), users: 1,
+		Name: name, Service: Batched(view), Guard: view,
+		Streams: NewGuardedStreams(view, ms.first.Guard),
+		owner:   ms, view: view, evicted: make(chan struct{}), users: 1,
 	}
-	m.Streams.quota = ms.first.Streams.quota
 	if ms.ctx.Err() != nil {
 		m.Streams.Close()
 		return m, nil

@@ -19,7 +19,7 @@ const rest = 20 * time.Millisecond
 // has been taken.
 type Streams struct {
 	service core.Service
-	quota   waitCounter     // nil: none
+	guard   core.Guard      // of the default machine; nil: none
 	ctx     context.Context // ended by Close, or with a cause when the machine has ended
 	cancel  context.CancelCauseFunc
 	running sync.WaitGroup
@@ -39,11 +39,15 @@ type Streams struct {
 }
 
 // NewStreams returns the streams of a service. They end with Close.
-func NewStreams(s core.Service) *Streams {
+func NewStreams(s core.Service) *Streams { return NewGuardedStreams(s, nil) }
+
+// NewGuardedStreams is NewStreams for a server. g, the guard of its default machine, counts the
+// streams in quotas, and has the time by which their tokens expire.
+func NewGuardedStreams(s core.Service, g core.Guard) *Streams {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	return &Streams{
 		service: s, ctx: ctx, cancel: cancel, feeds: map[feedKey]*feed{}, turns: map[string]*turn{},
-		stirred: make(chan struct{}, 1),
+		stirred: make(chan struct{}, 1), guard: g,
 	}
 }
 
@@ -72,7 +76,7 @@ func (s *Streams) explain(err error) error {
 }
 
 // shared returns the credentials for a request that serves several clients. They name no
-// connection, because the request may outlive that of the client, which no quota counts any more.
+// connection, because the request may outlive that of the client, which its quota counts.
 func shared(c *core.Credentials) *core.Credentials {
 	if c == nil {
 		return nil

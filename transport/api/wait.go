@@ -117,10 +117,17 @@ func UnlessCannotWait(err error) error {
 	return err
 }
 
-// waitCounter is a core.Guard that counts waiting commands in the quota of their user.
-type waitCounter interface {
-	// CountWaiting counts a command of the client of ctx until end is called, or refuses it.
-	CountWaiting(ctx context.Context, bytes int) (end func(), err error)
+// CountWaiting counts a waiting command of the client of ctx, or with zero bytes a stream, in the
+// quota of its user until end is called, or refuses it. g is the guard of the default machine; only
+// that of a node counts.
+func CountWaiting(ctx context.Context, g core.Guard, bytes int) (end func(), err error) {
+	counter, ok := g.(interface {
+		CountWaiting(ctx context.Context, bytes int) (end func(), err error)
+	})
+	if !ok {
+		return func() {}, nil
+	}
+	return counter.CountWaiting(ctx, bytes)
 }
 
 // waiter is one client of Wait. Its methods report whether the command still waits.
@@ -139,10 +146,7 @@ type waiter struct {
 
 // count counts the command in the quota of its user until end is called.
 func (w *waiter) count(ctx context.Context) (end func(), err error) {
-	if w.streams.quota == nil {
-		return func() {}, nil
-	}
-	return w.streams.quota.CountWaiting(ctx, len(w.Call))
+	return CountWaiting(ctx, w.streams.guard, len(w.Call))
 }
 
 // call makes the first or the last call.

@@ -15,6 +15,7 @@ import (
 	"hash/crc32"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -191,6 +192,14 @@ func (g *Gateway) Authorize(ctx context.Context, a core.Action) error {
 // OwnerOf implements core.TokenOwners.
 func (g *Gateway) OwnerOf(token string) string {
 	return g.client.Guard().(core.TokenOwners).OwnerOf(token)
+}
+
+// AgreedTime returns the time by which the nodes let credentials expire; see api.AgreedTime.
+func (g *Gateway) AgreedTime() time.Time {
+	if best := &g.view.Load().best; best.status.AgreedTime != 0 {
+		return time.Unix(0, best.status.AgreedTime).Add(time.Since(best.at))
+	}
+	return time.Now()
 }
 
 // History returns the history of the cluster, or the zero value until it is known.

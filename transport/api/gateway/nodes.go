@@ -47,6 +47,7 @@ type node struct {
 	address string
 	status  core.NodeStatus
 	rank    rank
+	at      time.Time // when status arrived
 }
 
 // rank orders nodes by how well they stand for the cluster.
@@ -81,6 +82,7 @@ type poller struct {
 // polled is the last answer of an endpoint.
 type polled struct {
 	status *core.NodeStatus // nil: none
+	at     time.Time        // when it arrived
 	took   time.Duration
 	asked  time.Time // when the current request began; zero: none
 }
@@ -157,7 +159,7 @@ func (p *poller) ask(ctx context.Context, address string, n *polled) {
 	defer cancel()
 	status, err := p.client.Status(ctx, address)
 	p.mu.Lock()
-	*n = polled{took: time.Since(n.asked)}
+	*n = polled{at: time.Now(), took: time.Since(n.asked)}
 	if err == nil || status.Access { // a refusal comes with the public part, which is enough
 		n.status = &status
 	} else {
@@ -193,7 +195,7 @@ func (p *poller) publish() *view {
 		if last.status == nil {
 			continue
 		}
-		switch n := (node{address, *last.status, rankOf(*last.status, p.origin)}); {
+		switch n := (node{address, *last.status, rankOf(*last.status, p.origin), last.at}); {
 		case n.rank == absent:
 			stranger = last.status
 			v.isReplaced = v.isReplaced || isSibling(last.status, p.origin.History)

@@ -145,7 +145,7 @@ func (c *conn) relayStatus(ctx context.Context, own *core.ClientsStatus) (reply 
 func publicPart(s *core.NodeStatus) core.NodeStatus {
 	public := core.NodeStatus{
 		Node: s.Node, Cluster: s.Cluster, ClusterName: s.ClusterName, History: s.History, Access: true,
-		Closed: s.Closed,
+		Closed: s.Closed, AgreedTime: s.AgreedTime,
 	}
 	if s.Disk != nil {
 		public.Disk = &core.DiskStatus{State: s.Disk.State}

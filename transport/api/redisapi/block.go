@@ -2,7 +2,6 @@ package redisapi
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"hash/crc32"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // maxBlockMS keeps the time of a wait within a time.Duration: about 100 years.
@@ -44,10 +44,9 @@ type waitingCall struct {
 	db          uint8
 }
 
-// waitCounter is a core.Guard that counts waiting commands in the quota of their user.
-type waitCounter interface {
-	// CountWaiting counts a command of the client of ctx until end is called, or refuses it.
-	CountWaiting(ctx context.Context, bytes int) (end func(), err error)
+// countWaiting is api.CountWaiting for the user of the connection.
+func (c *conn) countWaiting(bytes int) (end func(), err error) {
+	return api.CountWaiting(core.WithCredentials(c.server.ctx, c.login.Load()), c.server.host, bytes)
 }
 
 // block answers a command that has asked to wait. Its reply has this index.
@@ -73,20 +72,18 @@ func (c *conn) whileBlocked(
 		return err
 	}
 	defer held.release()
-	if s := c.server; s.quota != nil {
-		end, err := s.quota.CountWaiting(core.WithCredentials(s.ctx, c.login.Load()), len(one.data))
-		if err != nil {
-			c.w.error(errorText(err))
-			return err
-		}
-		defer end()
+	end, err := c.countWaiting(len(one.data))
+	if err != nil {
+		c.w.error(errorText(err))
+		return err
 	}
+	defer end()
 	w := &waiter{
 		call: waitingCall{c.login.Load().Key(), string(one.data), one.db}, ticket: t,
 		turn: make(chan struct{}, 1), unblock: make(chan error, 1), served: make(chan bool, 1),
 	}
 	defer c.server.hub.remove(w)
-	err := c.enlist(w, wait.Topics, index)
+	err = c.enlist(w, wait.Topics, index)
 	if err == nil {
 		c.waiter.Store(w)
 		c.isBlocked = true

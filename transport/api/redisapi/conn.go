@@ -48,6 +48,7 @@ type conn struct {
 	tracker   *tracker // nil: tracking is off
 	feeds     map[feedKey]*feed
 	channels  [kinds]map[string]bool // subscribed channels, patterns and topics of shards
+	uncount   func()                 // ends the part of channels in the quota; nil: none
 
 	work       core.Hold // counts the commands that are being answered, and their results
 	queued     lasting   // counts tx

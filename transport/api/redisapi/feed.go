@@ -71,9 +71,9 @@ func (k feedKey) withUser(ctx context.Context) context.Context {
 	return core.WithCredentials(ctx, &k.credentials)
 }
 
-func newHub(s core.Service, timeout time.Duration) *hub {
+func newHub(s core.Service, g core.Guard, timeout time.Duration) *hub {
 	return &hub{
-		service: s, streams: api.NewStreams(s), feeds: map[feedKey]*feed{},
+		service: s, streams: api.NewGuardedStreams(s, g), feeds: map[feedKey]*feed{},
 		subscribers: [kinds]map[string]map[*conn]subscription{{}, {}, {}},
 		waiters:     map[string][]*waiter{},
 		patience:    timeout - defaultTimeout,
@@ -145,6 +145,7 @@ func (c *conn) leaveFeeds() {
 			c.removeSubscription(channel{kind, name}, changed)
 		}
 	}
+	c.uncountIfIdle()
 	_ = c.announce(changed, leaveTime)
 	h := c.server.hub
 	h.mu.Lock()

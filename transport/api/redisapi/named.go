@@ -107,7 +107,7 @@ func (n *named) open(view core.MachineService) {
 		MaxRequestBytes: s.maxBatchBytes + headerBytes, Guard: view, Budget: s.budget,
 		MaxConns: s.maxConns, Log: s.log,
 	})
-	inner.quota = s.quota
+	inner.host = s.host
 	inner.use(view)
 	n.view, n.inner = view, inner
 	n.appear()

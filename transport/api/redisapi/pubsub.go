@@ -86,6 +86,9 @@ func (c *conn) subscribeTo(kind int, names []string) (err error) {
 		}
 	}
 	now, err := c.session.query(feeds[0].probe()) // a feed may still be at earlier events
+	if err == nil && c.uncount == nil {
+		c.uncount, err = c.countWaiting(0)
+	}
 	if err != nil {
 		return err
 	}
@@ -116,12 +119,21 @@ func (c *conn) unsubscribeFrom(kind int, names []string) error {
 		c.removeSubscription(channel{kind, name}, changed)
 		left[i] = c.confirmed(kind)
 	}
+	c.uncountIfIdle()
 	c.flush() // no message may follow the confirmation
 	_ = c.announce(changed, leaveTime)
 	for i, name := range names {
 		c.confirm(kindPrefixes[kind]+"unsubscribe", new(nameOf(kind, name)), left[i])
 	}
 	return nil
+}
+
+// uncountIfIdle takes a connection without subscriptions out of the quota of its user.
+func (c *conn) uncountIfIdle() {
+	if c.uncount != nil && c.subscriptions() == 0 {
+		c.uncount()
+		c.uncount = nil
+	}
 }
 
 // confirm writes a confirmation. It is not refused: the subscription has been counted.

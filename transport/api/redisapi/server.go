@@ -60,7 +60,7 @@ type Server struct {
 	maxBatchBytes int
 	maxConns      int
 	guard         core.Guard
-	quota         waitCounter // nil: none
+	host          core.Guard // of the default machine; nil: none
 	log           *slog.Logger
 	started       time.Time
 	service       core.Service // set by Serve
@@ -98,13 +98,12 @@ func New(c Config, n Node) *Server {
 	c.Timeout = cmp.Or(c.Timeout, defaultTimeout)
 	s := &Server{
 		config: c, maxBatchBytes: cmp.Or(n.MaxRequestBytes, defaultRequestBytes) - headerBytes,
-		guard: n.Guard, budget: cmp.Or(n.Budget, core.NewBudget(0)),
+		guard: n.Guard, host: n.Guard, budget: cmp.Or(n.Budget, core.NewBudget(0)),
 		maxConns: n.MaxConns, log: cmp.Or(n.Log, slog.New(slog.DiscardHandler)),
 		started: time.Now(), conns: map[int64]*conn{}, settings: maps.Clone(ignoredSettings),
 	}
 	s.lasting = core.NewBudget(int(s.budget.Limit()+1) / 2)
 	s.lasting.ShareBy(n.Guard)
-	s.quota, _ = n.Guard.(waitCounter)
 	s.machine.Store(new(machine))
 	s.slow.threshold.Store(defaultSlowMicros)
 	s.slow.most.Store(defaultSlowEntries)
@@ -149,7 +148,8 @@ func (s *Server) Serve(l net.Listener, service core.Service) error {
 
 // use sets the service of the connections.
 func (s *Server) use(service core.Service) {
-	s.service, s.batched, s.hub = service, api.Batched(service), newHub(service, s.config.Timeout)
+	s.service, s.batched = service, api.Batched(service)
+	s.hub = newHub(service, s.host, s.config.Timeout)
 }
 
 func (s *Server) start(link net.Conn) {
