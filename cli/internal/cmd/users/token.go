@@ -1,6 +1,7 @@
 package users
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"text/tabwriter"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -64,7 +66,7 @@ func createToken(c *cli.Context, o connect.Options) error {
 	if lifetime := c.Duration("expires"); lifetime < 0 {
 		return exit.Usagef("--expires must not be negative, got %v", lifetime)
 	} else if lifetime > 0 {
-		expires = time.Now().Add(lifetime).UnixMilli()
+		expires = agreedTime(c.Context, o).Add(lifetime).UnixMilli()
 	}
 	secret, token := access.NewToken(user, expires)
 	_, err := o.Access(c.Context, access.Request{
@@ -76,6 +78,19 @@ func createToken(c *cli.Context, o connect.Options) error {
 	}
 	summary := access.TokenSummary{ID: token.ID(), User: user, Expires: expires}
 	return o.Print(created{summary, secret}, err)
+}
+
+// agreedTime returns the time by which the cluster lets tokens expire, or else that of this host.
+func agreedTime(ctx context.Context, o connect.Options) time.Time {
+	var status core.NodeStatus
+	_ = o.With(func(s *connect.Session) (err error) { // the change that follows reports an error
+		status, err = s.Status(ctx)
+		return err
+	})
+	if status.AgreedTime == 0 {
+		return time.Now()
+	}
+	return time.Unix(0, status.AgreedTime)
 }
 
 func expiry(ms int64) string {
