@@ -183,16 +183,6 @@ func (s *Server) RouteHTTP(c net.Conn) bool {
 	return s.web != nil
 }
 
-// IsOpen reports whether a connection from a remote address, host:port, is open.
-func (s *Server) IsOpen(address string) bool {
-	for _, p := range s.ports {
-		if p.IsOpen(address) {
-			return true
-		}
-	}
-	return false
-}
-
 // Close stops accepting, lets the requests in flight finish, and closes all connections.
 func (s *Server) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), grace)

@@ -39,7 +39,8 @@ import (
 type parts struct {
 	config Config
 	clock  core.Clock
-	ending chan error // why the node must stop; see end
+	agreed *node.AgreedClock // by which credentials expire
+	ending chan error        // why the node must stop; see end
 
 	// Set by openParts.
 	store     core.Store
@@ -104,7 +105,8 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	if clock == nil {
 		clock = node.NewClock()
 	}
-	hooks, err := c.openWebhooks(clock)
+	agreed := node.NewAgreedClock(clock)
+	hooks, err := c.openWebhooks(agreed)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +117,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	}
 	p := &parts{
 		config: c, clock: clock, store: store, records: r, ending: make(chan error, 1),
-		services: services, cluster: newCluster(c), ended: r.Wrap(store), disk: disk,
+		services: services, cluster: newCluster(c), ended: r.Wrap(store), disk: disk, agreed: agreed,
 		libraries: libraries, webhooks: hooks, budget: cmp.Or(c.Development.Budget, core.NewBudget(0)),
 	}
 	if err := p.ended.Shrink(); err != nil {

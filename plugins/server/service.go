@@ -45,7 +45,7 @@ type layers struct {
 // openLayers builds the layers of a node that is not started yet.
 func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	c := &p.config
-	if p.issuers, err = c.openIssuers(p.clock); err != nil {
+	if p.issuers, err = c.openIssuers(p.agreed); err != nil {
 		return l, err
 	}
 	p.node = n
@@ -110,12 +110,8 @@ func (p *parts) guardConfig(below core.Service) guard.Config {
 		Service: below, State: first.Access, Machine: first.Contract(), Store: p.store,
 		Directory: p.cluster.Directory, MachineOf: p.contractOf,
 		Dir: c.Dir, Clock: p.clock, Log: c.Log, Issuers: p.issuers, UserOf: c.Development.UserOf,
-		UnsignedRoutes: c.Development.UnsignedRoutes,
-		NeedsLogin:     c.needsLogin, WhoNeedsLogin: p.whoNeedsLogin,
-		IsOpen: func(address string) bool {
-			s := p.served.Load()
-			return s == nil || s.IsOpen(address)
-		},
+		NeedsLogin: c.needsLogin, WhoNeedsLogin: p.whoNeedsLogin,
+		UnsignedRoutes: c.Development.UnsignedRoutes, Agreed: p.agreed,
 	}
 }
 

@@ -56,7 +56,7 @@ func newUser(env connect.Env) *cli.Command {
 				Flags: []cli.Flag{
 					&cli.Int64Flag{Name: "requests", Usage: "`NUMBER` of requests per second"},
 					&cli.StringFlag{Name: "bytes", Usage: "total `SIZE` of requests in flight"},
-					&cli.Int64Flag{Name: "connections", Usage: "`NUMBER` of connections"},
+					&cli.Int64Flag{Name: "connections", Usage: "`NUMBER` of connections with calls or streams"},
 				},
 			}, setQuota),
 			command(env, cli.Command{

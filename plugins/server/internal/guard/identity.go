@@ -109,8 +109,8 @@ func (b *batch) authenticate(c *call) (*access.User, error) {
 		return nil, unauthenticated("the token is a JWT, and this node has no issuer")
 	case from.Token != "":
 		u := b.policy.User(access.TokenUser(from.Token))
-		if u == nil || !u.HasToken(from.Token, b.guard.config.Clock.Wall()) {
-			return nil, unauthenticated("the token is wrong, has expired or was revoked")
+		if u == nil || !u.HasToken(from.Token, b.guard.config.Agreed.Wall()) {
+			return nil, access.WrongToken(from.Token)
 		}
 		return u, nil
 	case from.User != "":
