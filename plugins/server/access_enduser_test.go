@@ -21,6 +21,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer/issuertest"
 	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/apipb"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -175,7 +176,6 @@ func TestBadTokensAreRefusedBeforeTheLog(t *testing.T) {
 			"asymmetric": none, "another audience": n.token("aud", "other"),
 			"no exp claim": n.token("exp", nil), "has expired": n.token("exp", 1),
 			"signature of the token is wrong": n.issuer.Token(issuertest.NewKey("1"), nil),
-			"the token is wrong":              n.token("more", strings.Repeat("m", core.MaxJWTLength)),
 		} {
 			wantBody(t, n.request(address, visit, bearer(token)...), "401 ", want)
 		}
@@ -192,6 +192,38 @@ func TestBadTokensAreRefusedBeforeTheLog(t *testing.T) {
 	}
 	if after := n.Status().Groups[0].LastIndex; after != before {
 		t.Errorf("the log has grown from %d to %d", before, after)
+	}
+}
+
+func TestLongestTokenPassesAndALongerOneIsRefusedForItsSize(t *testing.T) {
+	n := startIssuing(t, "")
+	var longest string
+	for size := 10_000; len(longest) < core.MaxJWTLength-1; size++ { // base64 skips some lengths
+		longest = n.token("groups", strings.Repeat("g", size))
+	}
+	longer := longest + "AA"
+	refusal := fmt.Sprintf("token has %d bytes, at most 16384", len(longer))
+	query := nativeCall(core.RequestQuery, "len")
+	native := newVisitor(t, n.Addr(), n.clientTLS(""), &core.Credentials{Token: longest})
+	native.want("native session", query, "allowed")
+	query.Credentials = &core.Credentials{Token: longer}
+	if _, err := native.native.Do(t.Context(), query); !strings.Contains(fmt.Sprint(err), refusal) {
+		t.Errorf("native: got %v", err)
+	}
+	for _, address := range []string{n.Addr(), n.gateway("")} {
+		v := newVisitor(t, address, n.clientTLS(""), &core.Credentials{Token: longest})
+		for token, want := range map[string]string{longest: "allowed", longer: refusal} {
+			v.from, v.header = &core.Credentials{Token: token}, "Bearer "+token
+			v.want("GET /get", "/get?key=x", want)
+			v.want(sharedRoute, `/v1/batches {"query":"len"}`, want)
+			v.want("/tidelock.v1.Machine/Query", &apipb.Request{Name: "len"}, want)
+			if got := v.redis("len"); token == longer && !strings.Contains(got, refusal) ||
+				token == longest && got != "+OK\r\n:0\r\n+OK\r\n" {
+				t.Errorf("Redis, %d bytes: got %q", len(token), got)
+			}
+		}
+		wantBody(t, n.request(address, "GET /get?key=x", bearer(strings.Repeat("t", 300))...), "401 ",
+			"the token has 300 bytes, at most 255 unless it is a JWT")
 	}
 }
 
@@ -223,7 +255,9 @@ func TestEndUsersFollowTheRolesAndTheQuotaOfTheStoredUser(t *testing.T) {
 	n.change(access.Change{Op: access.SetQuota, User: "app", Quota: access.Quota{Connections: 1}})
 	ann := as("ann")
 	ann.want("native session", nativeCall(core.RequestCommand, "put"), "allowed")
+	own := as("ann").send("GET /v1/queries/keys?follow", "")
 	ann.want("GET /get", "/get?key=x", "user app:ann exceeds the quota of 1 connections")
+	_ = own.Body.Close()
 	stream := as("bob").send("GET /v1/queries/keys?follow", "")
 	defer stream.Body.Close()
 	n.change(access.Change{

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core/access"
-	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // share sends a shared request with one query for each token, and returns the errors by call.
@@ -41,7 +40,7 @@ func (v *visitor) share(tokens ...string) string {
 func TestEachBatchOfASharedRequestHasItsOwnRightsAndQuota(t *testing.T) {
 	n := startGuarded(t)
 	n.change(access.Change{Op: access.SetQuota, User: "read", Quota: access.Quota{Connections: 1}})
-	n.visitor(t, n.Addr(), "read", "token").want("native status", client.Request{}, "allowed")
+	defer n.visitor(t, n.Addr(), "read", "token").send("GET /v1/watch", "").Body.Close()
 	for _, address := range []string{n.Addr(), n.gateway("front")} {
 		v := n.visitor(t, address, "admin", "certificate") // which gives no batch a right
 		got := v.share(n.tokens["read"], n.tokens["write"], "", n.tokens["none"], "tl.write.x")

@@ -182,14 +182,14 @@ func TestQuotaOfConnectionsCountsAllProtocols(t *testing.T) {
 	n := startGuarded(t)
 	n.change(access.Change{Op: access.SetQuota, User: "read", Quota: access.Quota{Connections: 1}})
 	v := n.visitor(t, n.Addr(), "read", "token")
-	v.want("native status", client.Request{}, "allowed")
+	stream := v.send("GET /v1/watch", "")
 	const busy = "user read exceeds the quota of 1 connections"
-	v.want("GET /get", "/get?key=x", busy)
+	n.visitor(t, n.Addr(), "read", "token").want("GET /get", "/get?key=x", busy)
 	n.visitor(t, n.gateway(""), "read", "token").want("GET /get", "/get?key=x", busy)
 	n.visitor(t, n.Addr(), "write", "token").want("GET /get", "/get?key=x", "allowed")
 	if _, err := v.plain.Status(t.Context(), n.Addr()); !errors.Is(err, core.ErrBusy) {
 		t.Errorf("got %v", err)
 	}
-	_ = v.native.Close()
+	_ = stream.Body.Close()
 	v.want("native command", nativeCall(core.RequestQuery, "len"), "allowed") // after retries
 }

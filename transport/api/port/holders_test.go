@@ -11,6 +11,14 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
+// isOpen reports whether the port still has a connection.
+func (c *conn) isOpen() bool {
+	c.port.mu.Lock()
+	defer c.port.mu.Unlock()
+	_, ok := c.port.conns[c]
+	return ok
+}
+
 // remote is a connection from an address.
 type remote struct {
 	net.Conn
@@ -80,7 +88,7 @@ func TestWhoHoldsMostConnectionsGivesOneUp(t *testing.T) {
 				}
 			}
 			last := connect(c.host, limit)
-			if got := last != nil; got != c.want || p.IsOpen(links[limit-1].from) == c.want {
+			if got := last != nil; got != c.want || links[limit-1].isOpen() == c.want {
 				t.Errorf("%s: the new connection is served: %v, want %v", c.name, got, c.want)
 			}
 			for _, link := range append(links, last) {

@@ -37,12 +37,12 @@ func TestIdleAndThenStalledConnectionsGiveWay(t *testing.T) {
 		newer, older := connect(Waiting), connect(Idle)
 		newer.activity.Enter(Idle)
 		for i, victim := range []*conn{older, newer, stalled} {
-			if c := connect(Waiting); c.isExcess || p.IsOpen(victim.from) ||
+			if c := connect(Waiting); c.isExcess || victim.isOpen() ||
 				victim.activity.Enter(Working) {
 				t.Errorf("connection %d has not given way", i)
 			}
 		}
-		if !connect(Waiting).isExcess || !p.IsOpen(working.from) {
+		if !connect(Waiting).isExcess || !working.isOpen() {
 			t.Error("a connection that works, or has just begun, has given way")
 		}
 		if idle, others := p.Evictions(); idle != 2 || others != 1 {

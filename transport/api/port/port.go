@@ -80,7 +80,6 @@ type Port struct {
 	mu     sync.Mutex
 	shares []*share
 	conns  map[*conn]bool // open connections; true: the protocol is not known yet
-	remote map[string]int // the number of conns from each address
 	excess []*conn        // the conns beyond MaxConns, oldest first; they use no slot
 	silent list.List      // the conns with a slot that have sent nothing, oldest first
 	closed bool
@@ -103,7 +102,7 @@ func New(l net.Listener, c Config) *Port {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	return &Port{
-		config: c, listener: l, conns: make(map[*conn]bool), remote: map[string]int{},
+		config: c, listener: l, conns: make(map[*conn]bool),
 		holders: map[core.Credentials]*holder{}, large: map[*holder]bool{}, began: time.Now(),
 	}
 }
@@ -124,13 +123,6 @@ func (p *Port) Start() { p.running.Go(p.accept) } // ends with Close
 
 // Addr returns the address of the port.
 func (p *Port) Addr() net.Addr { return p.listener.Addr() }
-
-// IsOpen reports whether a connection from a remote address, host:port, is open.
-func (p *Port) IsOpen(address string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.remote[address] > 0
-}
 
 // Connections returns the number of open connections, and its limit.
 func (p *Port) Connections() (open, limit int) {
@@ -203,7 +195,6 @@ func (p *Port) Route(link net.Conn) {
 		p.excess = append(p.excess, c)
 	}
 	p.conns[c] = true
-	p.remote[c.from]++
 	p.count(1)
 	p.running.Go(func() { p.route(c) }) // ends after the first bytes, or with evict or Close
 }
@@ -286,9 +277,6 @@ func (p *Port) forget(c *conn) {
 	}
 	if c.isExcess {
 		p.excess = slices.DeleteFunc(p.excess, func(o *conn) bool { return o == c })
-	}
-	if p.remote[c.from]--; p.remote[c.from] == 0 {
-		delete(p.remote, c.from)
 	}
 }
 

@@ -27,8 +27,8 @@ var space = []Mutant{
 		Name: "space: waiting commands escape the quota",
 		File: "plugins/server/internal/guard/waiting.go", Package: "cli/internal/lab/whole",
 		Test: "TestWaitingCommandsKeepToTheQuota",
-		Old:  "if u.waiting > 0 && u.waiting+c.bytes > q.Bytes {",
-		New:  "if u.waiting < 0 && u.waiting+c.bytes > q.Bytes {",
+		Old:  "&& u.waiting > 0 && u.waiting+c.bytes > q.Bytes {",
+		New:  "&& u.waiting < 0 && u.waiting+c.bytes > q.Bytes {",
 	}, {
 		Name: "space: a call allocates beyond its bound",
 		File: "scripting/internal/current/allowance.go", Package: behaviour,

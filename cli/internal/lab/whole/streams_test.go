@@ -274,6 +274,44 @@ func TestSharedQueryIsChargedToNoConnection(t *testing.T) {
 	})
 }
 
+// TestQuotaCountsOnlyConnectionsInUse has connections of the Redis API, which stay open.
+func TestQuotaCountsOnlyConnectionsInUse(t *testing.T) {
+	withFleet(t, 1, nil, func(t *testing.T, f *fleet) {
+		f.enableAccess(access.Quota{Connections: 1})
+		wantRead := func(want string) {
+			t.Helper()
+			f.Pass(moment)
+			if got := f.text(f.api(1) + "/v1/queries/get?k=k"); !strings.Contains(got, want) {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		}
+		var send func(line, end string)
+		for range 3 {
+			conn := must(f.Dial(t.Context(), f.api(1)))
+			defer conn.Close()
+			_ = conn.SetDeadline(time.Now().Add(time.Minute))
+			r := bufio.NewReader(conn)
+			send = func(line, end string) {
+				must(io.WriteString(conn, line))
+				for must(r.ReadString('\n')) != end {
+				}
+			}
+			send(fmt.Sprintf("*2\r\n$4\r\nauth\r\n$%d\r\n%s\r\n", len(f.token), f.token), "+OK\r\n")
+		}
+		wantRead("200 ")
+		send("subscribe put other\r\n", ":2\r\n")
+		wantRead("quota of 1 connections")
+		send("unsubscribe\r\n", ":0\r\n")
+		wantRead("200 ")
+		for _, path := range []string{eventsPath, keysPath, followPath} {
+			s := f.tap(f.api(1)+path, "")
+			wantRead("quota of 1 connections")
+			s.close()
+			wantRead("200 ")
+		}
+	})
+}
+
 func TestGatewayFollowsTheMembers(t *testing.T) {
 	for _, isGuarded := range []bool{false, true} {
 		withFleet(t, 3, nil, func(t *testing.T, f *fleet) {

@@ -324,9 +324,15 @@ func TestQuotas(t *testing.T) {
 		limit(access.Quota{Connections: 1})
 		second := &core.Credentials{Certificate: "ann", Address: "a:2"}
 		w.want(ann, read, "ok")
-		w.want(second, read, "user ann exceeds the quota of 1 connections")
-		w.want(ann, read, "ok")
-		w.closed[ann.Address] = true
+		w.want(second, read, "ok") // an idle connection does not count
+		w.parked = nil
+		w.park(ann)
+		w.park(ann)
+		for _, r := range w.parked {
+			w.want(ann, read, "ok")
+			w.want(second, read, "user ann exceeds the quota of 1 connections")
+			r.Caller.Replied(0, core.Reply{})
+		}
 		w.want(second, read, "ok")
 	})
 }

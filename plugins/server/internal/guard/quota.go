@@ -11,7 +11,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 )
 
-// quotas holds the usage of the users who have a quota.
+// connectionsInUse is the unit of access.Quota.Connections.
+const connectionsInUse = "connections with calls or streams"
+
+// quotas holds the usage of the users who have a quota or a stream.
 type quotas struct {
 	mu    sync.Mutex
 	users map[string]*usage
@@ -20,11 +23,14 @@ type quotas struct {
 
 // usage is a user's use of this node.
 type usage struct {
-	bytes       atomic.Int64 // size of unanswered calls
-	waiting     int64        // size of the commands that wait; see waits
-	requests    bucket
-	polls       bucket          // counts only those that had news
-	connections map[string]bool // by remote address; some may already be closed
+	bytes    atomic.Int64 // size of unanswered calls
+	waiting  int64        // size of the commands that wait; see waits
+	requests bucket
+	polls    bucket // counts only those that had news
+
+	// connections counts the unanswered calls, waiting commands and streams by remote address. An
+	// idle connection counts for nobody: a pool or a proxy uses it for any user.
+	connections map[string]int
 }
 
 // bucket is a token bucket. The zero value is full.
@@ -68,22 +74,23 @@ func (g *Guard) usageOf(user string, now core.Instant) *usage {
 	}
 	if len(q.users) >= max(2*q.swept, firstSweep) {
 		maps.DeleteFunc(q.users, func(_ string, u *usage) bool {
-			maps.DeleteFunc(u.connections, func(a string, _ bool) bool { return !g.config.IsOpen(a) })
 			return len(u.connections) == 0 && u.bytes.Load() == 0 && u.requests.isFull(now) &&
 				u.polls.isFull(now) && u.waiting == 0
 		})
 		q.swept = len(q.users)
 	}
-	q.users[user] = &usage{connections: map[string]bool{}}
+	q.users[user] = &usage{connections: map[string]int{}}
 	return q.users[user]
 }
 
 // settle ends the charge of a call that is answered.
 func (g *Guard) settle(c *call, r *core.Reply) {
 	c.usage.bytes.Add(-int64(len(c.request.Data)))
-	if c.isPoll && hasNews(r) {
-		g.quotas.mu.Lock()
-		defer g.quotas.mu.Unlock()
+	isNews := c.isPoll && hasNews(r)
+	g.quotas.mu.Lock()
+	defer g.quotas.mu.Unlock()
+	c.usage.connect(c.address(), -1)
+	if isNews {
 		c.usage.polls.used++
 	}
 }
@@ -109,8 +116,8 @@ func (g *Guard) charge(c *call, q access.Quota, now core.Instant, n int) error {
 	}
 	size, held := int64(len(c.request.Data)), u.bytes.Load()
 	switch {
-	case q.Connections > 0 && !u.connect(c.address(), q.Connections, g.config.IsOpen):
-		return exceeded(c.user, q.Connections, "connections")
+	case !u.hasRoomFor(c.address(), q):
+		return exceeded(c.user, q.Connections, connectionsInUse)
 	case q.Bytes > 0 && held > 0 && held+size > q.Bytes: // a single request always fits
 		return exceeded(c.user, q.Bytes, "bytes in flight")
 	case q.Requests > 0 && b.fill(now, rate, rate) < 1:
@@ -119,21 +126,23 @@ func (g *Guard) charge(c *call, q access.Quota, now core.Instant, n int) error {
 		b.used += float64(n)
 	}
 	u.bytes.Add(size)
+	u.connect(c.address(), 1)
 	c.usage = u
 	return nil
 }
 
-// connect counts a connection, and reports whether it is within the limit.
-func (u *usage) connect(address string, limit int64, isOpen func(string) bool) bool {
-	if address == "" || u.connections[address] && int64(len(u.connections)) <= limit {
-		return true
+// hasRoomFor reports whether the user may have something in flight on a connection. A request
+// without an address serves several clients, and counts for no connection.
+func (u *usage) hasRoomFor(address string, q access.Quota) bool {
+	return q.Connections == 0 || address == "" || u.connections[address] > 0 ||
+		int64(len(u.connections)) < q.Connections
+}
+
+// connect adds n to what the user has in flight on a connection.
+func (u *usage) connect(address string, n int) {
+	if u.connections[address] += n; address == "" || u.connections[address] == 0 {
+		delete(u.connections, address)
 	}
-	maps.DeleteFunc(u.connections, func(a string, _ bool) bool { return a == address || !isOpen(a) })
-	if int64(len(u.connections)) >= limit {
-		return false
-	}
-	u.connections[address] = true
-	return true
 }
 
 func exceeded(user string, limit int64, unit string) error {

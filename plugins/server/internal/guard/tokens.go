@@ -17,6 +17,9 @@ const (
 	tokenScanEvery = time.Second
 )
 
+// AgreedTime returns the time by which credentials expire; see api.AgreedTime.
+func (g *Guard) AgreedTime() time.Time { return time.Unix(0, g.config.Agreed.Wall()) }
+
 // tokenWatch finds the tokens that have no successor and are in the last quarter of their lifetime,
 // or in its last tokenNotice. They are reported for as long again after they have expired.
 //

@@ -23,7 +23,6 @@ type world struct {
 	t          *testing.T
 	guard      *Guard
 	dir        string
-	closed     map[string]bool // addresses of clients
 	logged     strings.Builder
 	issuers    *issuer.Set
 
@@ -38,7 +37,7 @@ type world struct {
 
 // newWorld returns a world in which root is an admin, and access control is off.
 func newWorld(t *testing.T) *world {
-	w := &world{t: t, dir: t.TempDir(), closed: map[string]bool{}, level: core.ServedLevel}
+	w := &world{t: t, dir: t.TempDir(), level: core.ServedLevel}
 	w.restart()
 	w.addUser("root", access.Admin)
 	w.apply()
@@ -54,9 +53,8 @@ func (w *world) restart() {
 	w.machine, w.applied = session.Wrap(inner), 0
 	g, err := New(Config{
 		Service: w, State: w.machine.Access, Machine: session.ContractOf(inner), Store: w,
-		Dir: w.dir, Clock: w,
-		IsOpen: func(address string) bool { return !w.closed[address] },
-		Log:    slog.New(slog.NewTextHandler(&w.logged, nil)), Issuers: w.issuers,
+		Dir: w.dir, Clock: w, Agreed: w,
+		Log: slog.New(slog.NewTextHandler(&w.logged, nil)), Issuers: w.issuers,
 	})
 	if err != nil {
 		w.t.Fatal(err)
