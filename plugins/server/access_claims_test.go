@@ -34,6 +34,9 @@ func TestKeyIsReusedByAnotherTenant(t *testing.T) {
 	create := directory.Request{Verb: directory.Create, Name: "who", Script: []byte(endUserScript)}
 	must(n.Do(t.Context(), core.Request{Kind: core.RequestDirectory, Data: directory.Encode(create)}))
 	must(n.Machine(t.Context(), "who")) // waits until it is ready
+	n.change(access.Change{
+		Op: access.GrantRole, User: "app", Grants: []access.Grant{{Role: access.Write, Machine: "who"}},
+	})
 	for key, to := range map[string]struct{ address, prefix string }{
 		"node":    {n.Addr(), "POST /v1"},
 		"gateway": {n.gateway(""), "POST /v1"},
