@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/keyvalue"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/input/words"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
@@ -25,8 +26,8 @@ import (
 // Options are the options of batch.
 type Options struct {
 	connect.Options
-	File        string // -: standard input
-	StopOnError bool
+	File      string // -: standard input
+	KeepGoing bool   // run the lines after one that has failed
 }
 
 // New returns the command.
@@ -37,16 +38,22 @@ func New(env connect.Env) *cli.Command {
 			"the command line, or any other command or query of the machine, as in cas x 1 2.\n" +
 			"Spaces separate words; 'single' and \"double\" quotes keep spaces in a word. Outside\n" +
 			"single quotes, a backslash escapes the next character. Lines that begin with # are\n" +
-			"comments. Errors are printed with the line number, and the exit code is that of the\n" +
-			"first error. FILE may be - for standard input.\n\n" +
-			"  tidelock batch setup.txt --stop-on-error\n" +
-			"  printf 'put x 1\\nget x\\n' | tidelock batch -",
+			"comments. The batch stops at the first line that fails, and prints the error with the\n" +
+			"line number. The earlier lines stay in effect. FILE may be - for standard input.\n\n" +
+			"  tidelock batch setup.txt\n" +
+			"  printf 'put x 1\\nget x\\n' | tidelock batch - --keep-going",
 		Flags: append(connect.QueryFlags(), connect.SessionFlag(), &cli.BoolFlag{
-			Name: "stop-on-error", Usage: "stop after the first line that fails",
-			EnvVars: []string{"RAFT_STOP_ON_ERROR"},
+			Name: "keep-going", DisableDefaultText: true,
+			Usage: "go on after a line that fails; the exit code is that of the first error",
+		}, &cli.BoolFlag{
+			Name: "stop-on-error", Value: true, Usage: "the opposite of --keep-going",
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-			return run(c.Context, Options{common, c.Args().First(), c.Bool("stop-on-error")})
+			keeps, stops := c.Bool("keep-going"), c.Bool("stop-on-error")
+			if keeps && stops && program.Said(c, "stop-on-error") {
+				return exit.Usagef("use either --keep-going or --stop-on-error")
+			}
+			return run(c.Context, Options{common, c.Args().First(), keeps || !stops})
 		}),
 	}
 }
@@ -71,15 +78,18 @@ func run(ctx context.Context, o Options) error {
 	return o.lines(ctx, session, input)
 }
 
-// lines runs the lines in order, until ctx ends, and returns the first error.
+// lines runs the lines in order, and returns the first error. It stops when ctx ends, and without
+// KeepGoing after a line that fails, because the later ones may rely on it.
 func (o Options) lines(ctx context.Context, session *connect.Session, input io.Reader) error {
 	scanner := plain.Lines(input, words.MaxCallText)
 	var first error
 	number, p := 0, &parser{options: o.Options}
-	for scanner.Scan() && ctx.Err() == nil && (first == nil || !o.StopOnError) {
+	for scanner.Scan() && ctx.Err() == nil {
 		number++
 		if err := p.line(ctx, session, scanner.Text()); err != nil {
-			err = o.Report(err, number)
+			if err = o.Report(err, number); !o.KeepGoing {
+				return err
+			}
 			if first == nil {
 				first = err
 			}

@@ -57,7 +57,7 @@ func clusterForTest() *connecttest.Cluster {
 
 func TestBatchRunsEachLine(t *testing.T) {
 	cluster := clusterForTest()
-	got := cluster.Run(t, New, input, "batch", "-")
+	got := cluster.Run(t, New, input, "batch", "-", "--keep-going")
 	if want := (connecttest.Outcome{Code: exit.Failed, Out: output}); got != want {
 		t.Errorf("got code %d %q\n%s\nwant\n%s", got.Code, got.Err, got.Out, want.Out)
 	}
@@ -68,16 +68,37 @@ func TestBatchRunsEachLine(t *testing.T) {
 	}
 }
 
-func TestStopOnErrorStops(t *testing.T) {
+func TestBatchStopsAtTheFirstFailure(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "batch")
 	if err := os.WriteFile(file, []byte(input), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cluster := clusterForTest()
-	got := cluster.Run(t, New, "", "batch", file, "--stop-on-error")
-	want := output[:strings.Index(output, "7\n")]
-	if got.Code != exit.Failed || got.Out != want || len(cluster.Calls) != 4 {
-		t.Errorf("got %+v after %d calls, want %s", got, len(cluster.Calls), want)
+	stopped := output[:strings.Index(output, "7\n")]
+	for _, c := range []struct {
+		flags, out string
+		code       exit.Code
+		calls      int
+	}{
+		{"", stopped, exit.Failed, 4},
+		{"--stop-on-error", stopped, exit.Failed, 4},
+		{"--stop-on-error=false", output, exit.Failed, 8},
+		{"--stop-on-error --keep-going", "", exit.Usage, 0},
+	} {
+		cluster := clusterForTest()
+		got := cluster.Run(t, New, "", append([]string{"batch", file}, strings.Fields(c.flags)...)...)
+		if got.Code != c.code || got.Out != c.out || len(cluster.Calls) != c.calls {
+			t.Errorf("%+v: got %+v after %d calls", c, got, len(cluster.Calls))
+		}
+	}
+}
+
+func TestLineThatIsNotUnderstoodStopsTheBatch(t *testing.T) {
+	for _, line := range []string{"put new", "put new 'open", "ptu new 1"} {
+		cluster := clusterForTest()
+		got := cluster.Run(t, New, line+"\ndel old\n", "batch", "-")
+		if got.Code != exit.Usage || slices.Contains(cluster.Calls, `del ["old"]`) {
+			t.Errorf("%s: got %+v after %q", line, got, cluster.Calls)
+		}
 	}
 }
 
@@ -85,7 +106,7 @@ func TestExitCodeIsThatOfTheFirstError(t *testing.T) {
 	cluster := &connecttest.Cluster{Answer: func(call string) (any, error) {
 		return nil, &client.NotLeader{Leader: 3}
 	}}
-	got := cluster.Run(t, New, "put x 1\nset\n", "batch", "-")
+	got := cluster.Run(t, New, "put x 1\nset\n", "batch", "-", "--keep-going")
 	if got.Code != exit.NotLeader {
 		t.Errorf("got %+v", got)
 	}

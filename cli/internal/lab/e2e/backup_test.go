@@ -59,7 +59,8 @@ func load(t *testing.T, c *Cluster) (stop func() int) {
 			case <-enough:
 				return
 			default:
-				written += strings.Count(c.ClientWithInput(t, lines.String(), "batch", "-").Out, "OK leader=")
+				out := c.ClientWithInput(t, lines.String(), "batch", "-", "--keep-going").Out
+				written += strings.Count(out, "OK leader=")
 			}
 		}
 	})
