@@ -47,7 +47,7 @@ const pollPeriod = 150 * time.Millisecond
 var errQuit = errors.New("quit")
 
 // loop executes lines until the input ends. Without a terminal, it returns the first of their
-// errors.
+// errors, and stops there if it may write to a live cluster, as batch does.
 func (s *shell) loop(ctx context.Context) (first error) {
 	for {
 		line, err := s.readLine(ctx)
@@ -63,6 +63,9 @@ func (s *shell) loop(ctx context.Context) (first error) {
 		}
 		if !s.prompt.IsTerminal() {
 			first = cmp.Or(first, exit.Reported(err))
+			if err != nil && s.IsLive && s.Write {
+				return first
+			}
 		}
 	}
 }

@@ -165,3 +165,16 @@ shop (read-only)> kill 1
 error: kill is not possible on a live cluster
 `, "--endpoints", endpoint, c.script)
 }
+
+func TestStreamStopsAtAFailureOnALiveCluster(t *testing.T) {
+	t.Parallel()
+	c := openConsole(t)
+	endpoint := strings.TrimSuffix(c.expect("", `127[\d.:]+/`), "/")
+	var out strings.Builder
+	s := program.Streams{In: strings.NewReader("buy 7\nrestock 7 1\n"), Out: &out, Err: &out}
+	code := tidelock(t.Context(), s, "dev", "--timeout", "1m", "--endpoints", endpoint, "--write")
+	if code == exit.OK {
+		t.Errorf("got no failure: %s", &out)
+	}
+	replay(t, "shop (read-only)> left 7\n0\n", "--endpoints", endpoint)
+}
