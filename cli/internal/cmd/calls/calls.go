@@ -92,22 +92,46 @@ func ParseStatus(text string) (int, error) {
 }
 
 func dropCommand(env connect.Env) *cli.Command {
+	rule := connect.Drop{Noun: "request", By: "service"}
 	return &cli.Command{
 		Name: "drop", Usage: "delete requests without running their commands", ArgsUsage: "ID...",
 		Description: "The service may have carried out the request, or may be doing so.\n\n" +
 			"  tidelock calls drop payments:812-1 payments:815-1\n" +
-			"  tidelock calls drop --service payments --held",
-		Flags: append(connect.MachineFlags(), &cli.StringFlag{
-			Name: "service", Usage: "drop all held and pending requests to the service with this `NAME`",
-		}, &cli.BoolFlag{Name: "held", Usage: "with --service, keep the pending requests"}),
+			"  tidelock calls drop --service payments\n" +
+			"  tidelock calls drop --service payments --pending",
+		Flags: append(connect.MachineFlags(), rule.Flags()...),
 		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
-			chosen := selection{c.Args().Slice(), c.String("service"), c.Bool("held")}
-			if chosen.onlyHeld && chosen.service == "" {
-				return exit.Usagef("--held needs --service")
-			}
-			return chosen.operate(c.Context, o, scripting.EncodeDropCall)
+			return drop(c, o, rule)
 		}),
 	}
+}
+
+func drop(c *cli.Context, o connect.Options, rule connect.Drop) error {
+	isPlan, err := rule.Parse(c)
+	if err != nil {
+		return err
+	}
+	held, pending := c.Bool("held"), c.Bool("pending")
+	chosen := selection{
+		ids: c.Args().Slice(), service: c.String("service"),
+		onlyHeld: !pending, onlyPending: pending && !held,
+	}
+	if isPlan {
+		err = o.With(func(s *connect.Session) error { return chosen.list(c.Context, o, s) })
+		if err == nil {
+			rule.EndPlan(o)
+		}
+		return err
+	}
+	err = chosen.operate(c.Context, o, scripting.EncodeDropCall)
+	if err != nil || chosen.service == "" || held || pending {
+		return err
+	}
+	return o.With(func(s *connect.Session) error {
+		kept, err := selection{service: chosen.service, onlyPending: true}.resolve(c.Context, s)
+		rule.NoteKept(o, len(kept))
+		return err
+	})
 }
 
 func operate(ctx context.Context, o connect.Options, data []byte) error {

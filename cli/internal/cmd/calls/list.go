@@ -72,12 +72,13 @@ func listCommand(env connect.Env) *cli.Command {
 
 // List prints the calls to a service, or to all if that is empty. It reports its errors.
 func List(ctx context.Context, o connect.Options, service string) error {
-	return o.With(func(s *connect.Session) error { return list(ctx, o, s, service) })
+	chosen := selection{service: service}
+	return o.With(func(s *connect.Session) error { return chosen.list(ctx, o, s) })
 }
 
-func list(ctx context.Context, o connect.Options, s *connect.Session, service string) error {
+func (c selection) list(ctx context.Context, o connect.Options, s *connect.Session) error {
 	table := newTable(o.Out)
-	err := eachCall(ctx, o, s, service, func(l listed, row string) error {
+	err := c.eachCall(ctx, o, s, func(l listed, row string) error {
 		if o.JSON {
 			return connect.PrintJSON(o.Out, l)
 		}
@@ -109,13 +110,12 @@ func noteOfPause(ctx context.Context, o connect.Options, s *connect.Session) {
 	}
 }
 
-// eachCall calls f with each call to a service, and its row in a table.
-func eachCall(
-	ctx context.Context, o connect.Options, s *connect.Session, service string,
-	f func(l listed, row string) error,
+// eachCall calls f with each selected call, and its row in a table.
+func (c selection) eachCall(
+	ctx context.Context, o connect.Options, s *connect.Session, f func(l listed, row string) error,
 ) error {
 	var unknown error // why attempts are not shown
-	err := eachPage(ctx, s, service, false, func(calls []scripting.OutsideCall) error {
+	err := c.eachPage(ctx, s, func(calls []scripting.OutsideCall) error {
 		var attempts map[string]core.FailingCall
 		if len(calls) > 0 && calls[0].Held == "" && unknown == nil {
 			attempts, unknown = attemptsOf(ctx, s, calls)
@@ -133,14 +133,13 @@ func eachCall(
 	return err
 }
 
-// eachPage calls f with the pages of the held calls to a service, and then of the pending ones.
-func eachPage(
-	ctx context.Context, s *connect.Session, service string, onlyHeld bool,
-	f func([]scripting.OutsideCall) error,
+// eachPage calls f with the pages of the selected calls: the held ones, and then the pending ones.
+func (c selection) eachPage(
+	ctx context.Context, s *connect.Session, f func([]scripting.OutsideCall) error,
 ) error {
 	for _, isHeld := range []bool{true, false} {
-		q := scripting.CallsQuery{IsHeld: isHeld, Service: service, Limit: pageSize}
-		for more := isHeld || !onlyHeld; more; {
+		q := scripting.CallsQuery{IsHeld: isHeld, Service: c.service, Limit: pageSize}
+		for more := isHeld && !c.onlyPending || !isHeld && !c.onlyHeld; more; {
 			_, reply, err := s.Ask(ctx, core.RequestQuery, scripting.EncodeCallsQuery(q))
 			var calls []scripting.OutsideCall
 			if err == nil {

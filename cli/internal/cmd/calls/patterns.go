@@ -42,7 +42,7 @@ func listAll(ctx context.Context, o connect.Options, service string) error {
 		calls := []listed{}
 		var text strings.Builder
 		table := newTable(&text)
-		err := eachCall(ctx, o, s, service, func(l listed, row string) error {
+		err := selection{service: service}.eachCall(ctx, o, s, func(l listed, row string) error {
 			calls = append(calls, l)
 			_, err := fmt.Fprint(table, row)
 			return err

@@ -15,11 +15,12 @@ import (
 // maxIDs is the number of calls that a command line may name.
 const maxIDs = 10_000
 
-// selection is the calls with some ids, or those to a service.
+// selection is the calls with some ids, or those to a service, or all.
 type selection struct {
-	ids      []string
-	service  string
-	onlyHeld bool // of the calls to service
+	ids     []string
+	service string
+
+	onlyHeld, onlyPending bool // unless there are ids
 }
 
 // operate runs a command for each call, and reports the errors. It goes on after a call that is
@@ -66,7 +67,7 @@ func (c selection) resolve(ctx context.Context, s *connect.Session) (ids []strin
 	if c.service == "" {
 		return c.ids, nil
 	}
-	err := eachPage(ctx, s, c.service, c.onlyHeld, func(calls []scripting.OutsideCall) error {
+	err := c.eachPage(ctx, s, func(calls []scripting.OutsideCall) error {
 		for i := range calls {
 			ids = append(ids, calls[i].ID)
 		}

@@ -113,7 +113,7 @@ func (c selection) each(ctx context.Context, s *connect.Session, f func(*listed)
 			}
 			for i := range page {
 				after = page[i].ID
-				if c.command != "" && page[i].Command != c.command {
+				if c.command != "" && page[i].Command != c.command || c.isPlan && page[i].IsSchedule {
 					continue
 				}
 				if err := f(&page[i]); err != nil {

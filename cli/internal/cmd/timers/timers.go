@@ -23,10 +23,10 @@ const maxIDs = 10_000
 // The states of listed timers.
 const pending, held, skipped = "pending", "held", "skipped"
 
-// statesOf returns the states that the flags --skipped and --held select, or else some others.
+// statesOf returns the states that the flags of their names select, or else some others.
 func statesOf(c *cli.Context, others ...string) []string {
 	isUnset := func(flag string) bool { return !c.Bool(flag) }
-	chosen := slices.DeleteFunc([]string{skipped, held}, isUnset)
+	chosen := slices.DeleteFunc([]string{skipped, held, pending}, isUnset)
 	if len(chosen) == 0 {
 		return others
 	}
@@ -60,31 +60,53 @@ func retryCommand(env connect.Env) *cli.Command {
 			Name: "command", Usage: "retry all held timers of the command with this `NAME`",
 		}),
 		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
-			chosen := selection{c.Args().Slice(), c.String("command"), []string{held}}
+			chosen := selection{ids: c.Args().Slice(), command: c.String("command")}
+			chosen.states = []string{held}
 			return chosen.operate(c.Context, o, scripting.EncodeRetryTimer)
 		}),
 	}
 }
 
 func dropCommand(env connect.Env) *cli.Command {
+	rule := connect.Drop{Noun: "timer", By: "command"}
 	return &cli.Command{
 		Name: "drop", Usage: "delete timers without running their commands", ArgsUsage: "ID...",
 		Description: "A series ends with its timer. The next timer of a schedule cannot be dropped.\n\n" +
 			"  tidelock timers drop 1767225600000-812-0\n" +
-			"  tidelock timers drop --command remind --held\n" +
+			"  tidelock timers drop --command remind\n" +
+			"  tidelock timers drop --command remind --pending\n" +
 			"  tidelock timers drop --command bill --skipped",
-		Flags: append(connect.MachineFlags(), &cli.StringFlag{
-			Name: "command", Usage: "drop all held and pending timers of the command with this `NAME`",
-		}, &cli.BoolFlag{Name: "held", Usage: "with --command, keep the pending timers"},
+		Flags: append(append(connect.MachineFlags(), rule.Flags()...),
 			&cli.BoolFlag{Name: "skipped", Usage: "with --command, drop the reports of skipped times"}),
 		Action: connect.Action(env, 0, maxIDs, func(c *cli.Context, o connect.Options) error {
-			chosen := selection{c.Args().Slice(), c.String("command"), statesOf(c, held, pending)}
-			if flags := statesOf(c); len(flags) > 0 && chosen.command == "" {
-				return exit.Usagef("--%s needs --command", flags[0])
-			}
-			return chosen.operate(c.Context, o, scripting.EncodeDropTimer)
+			return drop(c, o, rule)
 		}),
 	}
+}
+
+func drop(c *cli.Context, o connect.Options, rule connect.Drop) error {
+	isPlan, err := rule.Parse(c)
+	if err != nil {
+		return err
+	}
+	chosen := selection{c.Args().Slice(), c.String("command"), statesOf(c, held), isPlan}
+	if isPlan {
+		err = o.With(func(s *connect.Session) error { return chosen.list(c.Context, o, s) })
+		if err == nil {
+			rule.EndPlan(o)
+		}
+		return err
+	}
+	err = chosen.operate(c.Context, o, scripting.EncodeDropTimer)
+	if err != nil || chosen.command == "" || statesOf(c) != nil {
+		return err
+	}
+	chosen.states = []string{pending}
+	return o.With(func(s *connect.Session) error {
+		kept, _, err := chosen.resolve(c.Context, s)
+		rule.NoteKept(o, len(kept))
+		return err
+	})
 }
 
 func skipCommand(env connect.Env) *cli.Command {
@@ -125,6 +147,7 @@ type selection struct {
 	ids     []string
 	command string
 	states  []string // unless there are ids
+	isPlan  bool     // of a drop, which leaves out the next timers of schedules
 }
 
 // operate runs a command for each timer, and reports the errors. It goes on after a timer that is
@@ -151,7 +174,7 @@ func (c selection) operate(
 		case len(ids) == 0 && !slices.Contains(c.states, pending):
 			quote.Fprintf(o.Err, "the command %s has no held timers\n", c.command)
 		case len(ids) == 0:
-			quote.Fprintf(o.Err, "the command %s has no timers\n", c.command)
+			quote.Fprintf(o.Err, "the command %s has no pending timers\n", c.command)
 		}
 		for _, id := range ids {
 			err := command(ctx, o, s, encode(id), id)

@@ -90,8 +90,14 @@ func TestCallsAreRetriedAndDroppedTogether(t *testing.T) {
 		o.says("1", "calls drop --service bank --held", "has no such requests")
 		h.Pass(time.Second)
 		o.says("1", "calls list", "status 503")
+		o.says("1", "calls drop --service bank", "has no such requests\nkept 4 pending requests;")
+		o.says("1", "calls drop --service bank --pending", ids[4]+" ")
+		o.says("1", "calls drop --service bank --pending", "nothing was dropped")
+		hold(ids[4])
+		o.says("1", "calls drop --service bank --pending --confirm", "OK index=")
+		o.says("1", "calls drop --service bank --pending --confirm", "has no such requests")
+		o.says("1", "calls drop --service bank --pending --held", ids[4]+" ")
 		o.says("1", "calls drop --service bank", "call="+ids[4])
-		o.says("1", "calls drop --service bank", "has no such requests")
 	})
 }
 

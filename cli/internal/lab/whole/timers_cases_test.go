@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -46,8 +47,16 @@ func TestHeldTimersAreReportedAndResolved(t *testing.T) {
 		says("timers list remind --held --output json", `"arguments":["bad"],"failures":3`)
 		says("timers drop", "either the ids of timers or --command")
 		says("timers drop 1-1-0", "there is no timer 1-1-0")
-		says("timers drop --command remind --held", "OK index=")
-		says("timers drop --command remind", "has no timers")
+		says("call later c 3600000", "index=")
+		says("timers drop --command remind --pending --held", `["bad"]`)
+		says("timers drop --command remind", "OK index=")
+		says("timers drop --command remind", "has no held timers\nkept 1 pending timer;")
+		says("timers drop --command remind --confirm", "--confirm needs --pending")
+		says("timers drop 1-1-0 --command remind --pending", "either the ids of timers or --command")
+		says("timers drop --command remind --pending", "nothing was dropped")
+		says("timers drop --command remind --pending --output json", `"arguments":["c"]`)
+		says("timers drop --command remind --pending --confirm", "OK index=")
+		says("timers drop --command remind --pending --confirm", "has no pending timers")
 		says("timers retry --command remind", "has no held timers")
 		operator(h).says("123", "cluster why", "nothing is wrong")
 	})
@@ -57,11 +66,14 @@ func TestDropSaysThatAScheduleGoesOn(t *testing.T) {
 	const script = `return { name = "s", version = 1, commands = {
 	soon = function() timer.at(ctx.time() + 60000, "tick") end },
 	internal = { tick = function() end }, schedules = { tick = { "0 0 29 2 *" } } }`
-	withHosting(t, Options{Nodes: 1, Script: script}, func(_ *testing.T, h hosting) {
+	withHosting(t, Options{Nodes: 1, Script: script}, func(t *testing.T, h hosting) {
 		operator(h).says("1", "call soon", "OK")
-		operator(h).says("1", "timers drop --command tick", "warning: the schedule tick goes on")
-		operator(h).says("1", "timers drop --command tick",
-			`"no_timer","message":"tick has no timer but`)
+		const drop = "timers drop --command tick --pending"
+		if plan := operator(h).run("1", drop); strings.Count(plan, " tick ") != 1 {
+			t.Errorf("got %s, want a plan without the timer of the schedule", plan)
+		}
+		operator(h).says("1", drop+" --confirm", "warning: the schedule tick goes on")
+		operator(h).says("1", drop+" --confirm", `"no_timer","message":"tick has no timer but`)
 	})
 }
 
