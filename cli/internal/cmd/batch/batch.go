@@ -87,7 +87,8 @@ func (o Options) lines(ctx context.Context, session *connect.Session, input io.R
 	for scanner.Scan() && ctx.Err() == nil {
 		number++
 		if err := p.line(ctx, session, scanner.Text()); err != nil {
-			if err = o.Report(err, number); !o.KeepGoing {
+			err = o.Report(err, number)
+			if !o.KeepGoing {
 				return err
 			}
 			if first == nil {
