@@ -3,6 +3,7 @@ package program
 import (
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -10,11 +11,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // variables are the environment variables of all programs, without the options of plugins. No
-// program warns of them, even if only another one reads them.
+// program objects to them, even if only another one reads them.
 var variables = []string{
 	"RAFT_ADVERTISE", "RAFT_API", "RAFT_API_CONNECTIONS", "RAFT_API_LISTEN", "RAFT_APPLIED",
 	"RAFT_AT_LEAST", "RAFT_BACKUP", "RAFT_BASE_PORT", "RAFT_BIND", "RAFT_CHECK_FILES",
@@ -63,19 +65,57 @@ func trimLineEnds() {
 	}
 }
 
-// warn prints a warning for each variable that begins with RAFT_ and that no program reads.
-func warn(w io.Writer, root *cli.Command, environment []string) {
+// checkVariables returns an exit.ErrUsage for a near miss of a variable, without which a command
+// would go on with a default. Any other variable that begins with RAFT_ and that no program reads
+// may belong to other software, and gets a warning.
+func checkVariables(w io.Writer, root *cli.Command, environment []string) error {
 	common := slices.Concat(variables, flagless)
 	known := sync.OnceValue(func() []string { return slices.Concat(Variables(root), common) })
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(name, "RAFT_") || slices.Contains(common, name) ||
+		upper := strings.ToUpper(name)
+		if runtime.GOOS == "windows" { // which ignores the case
+			name = upper
+		}
+		if !strings.HasPrefix(upper, "RAFT") || slices.Contains(common, name) ||
 			slices.Contains(known(), name) || strings.HasPrefix(name, LockMark) ||
 			foreign().MatchString(name) || isOfPlugin(name, known()) {
 			continue
 		}
-		quote.Fprintf(w, "%s: warning: unknown environment variable %s; did you mean %s?\n",
-			root.Name, name, args.Nearest(name, known()))
+		if meant := nearVariables(upper, known()); meant != nil {
+			return exit.Usagef("unknown environment variable %s; rename it to %s, or unset it", name,
+				strings.Join(meant, " or "))
+		}
+		if strings.HasPrefix(name, "RAFT_") {
+			quote.Fprintf(w, "%s: warning: unknown environment variable %s\n", root.Name, name)
+		}
+	}
+	return nil
+}
+
+// valueKind matches the last word of a variable if that only says what kind of value it has.
+var valueKind = quote.Pattern(`_(NAME|FILE|PATH|DIR|LIST)$`)
+
+// nearVariables returns the known variables that differ from a name in upper case only by a few
+// typos, or by valueKind. The common prefix does not count as length.
+func nearVariables(name string, known []string) []string {
+	bare := func(s string) string { return strings.TrimLeft(strings.TrimPrefix(s, "RAFT"), "_-.") }
+	meanings := map[string][]string{"DRY_RUN": {"RAFT_PLAN"}} // the other name of its flag
+	for _, variable := range known {
+		meanings[bare(variable)] = []string{variable}
+	}
+	if meant := args.Similar(bare(name), meanings); meant != nil {
+		return meant
+	}
+	return args.Similar(valueKind().ReplaceAllString(bare(name), ""), meanings)
+}
+
+// refuse makes every command of a program fail with an error. The help is still printed.
+func refuse(root *cli.Command, err error) {
+	for _, c := range Walk(root) {
+		if c.Action != nil {
+			c.Action = func(*cli.Context) error { return err }
+		}
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
 func TestLineEndIsNoPartOfAVariable(t *testing.T) {
@@ -24,7 +26,7 @@ func TestLineEndIsNoPartOfAVariable(t *testing.T) {
 	}
 }
 
-func TestUnknownVariablesAreWarnedOf(t *testing.T) {
+func TestNearMissOfAVariableIsRefused(t *testing.T) {
 	root := &cli.Command{Name: "p", Subcommands: []*cli.Command{{Flags: []cli.Flag{
 		&cli.StringFlag{Name: "store.wal.segment", EnvVars: []string{"RAFT_STORE_WAL_SEGMENT"}},
 	}}}}
@@ -32,6 +34,17 @@ func TestUnknownVariablesAreWarnedOf(t *testing.T) {
 		"RAFT_ENDPOINT":          "RAFT_ENDPOINTS",
 		"RAFT_TIME_OUT":          "RAFT_TIMEOUT",
 		"RAFT_STORE_WAL_SEGMNT":  "RAFT_STORE_WAL_SEGMENT",
+		"RAFT_ONMACHINE":         "RAFT_ON_MACHINE",
+		"RAFT_CONTXET":           "RAFT_CONTEXT",
+		"RAFT_CONFIG_FILE":       "RAFT_CONFIG",
+		"RAFT_DATA_DIR":          "RAFT_DATA",
+		"RAFT_DRYRUN":            "RAFT_PLAN",
+		"RAFT_Endpoints":         "RAFT_ENDPOINTS",
+		"raft_endpoints":         "RAFT_ENDPOINTS",
+		"RAFTENDPOINTS":          "RAFT_ENDPOINTS",
+		"CRAFT_CONFIG":           "",
+		"RAFT":                   "",
+		"RAFT_DB_SERVICE_PORT":   "",
 		"RAFT_ENDPOINTS":         "", // of another program
 		"RAFT_STORE_WAL_SEGMENT": "",
 		"RAFT_STORE_PAPER_SIZE":  "", // of a plugin that another program has
@@ -43,14 +56,21 @@ func TestUnknownVariablesAreWarnedOf(t *testing.T) {
 		"RAFTER":                 "",
 		"HOME":                   "",
 	} {
-		want := ""
-		if nearest != "" {
-			want = "p: warning: unknown environment variable " + name + "; did you mean " + nearest + "?\n"
+		var warnings strings.Builder
+		err := checkVariables(&warnings, root, []string{name + "=x"})
+		want := "unknown environment variable " + name + "; rename it to " + nearest + ", or unset it"
+		if warnings.Len() > 0 || (err == nil) != (nearest == "") ||
+			err != nil && (err.Error() != want || exit.Of(err) != exit.Usage) {
+			t.Errorf("%s: got %v and %q, want the suggestion %q", name, err, &warnings, nearest)
 		}
-		var got strings.Builder
-		warn(&got, root, []string{name + "=x"})
-		if got.String() != want {
-			t.Errorf("%s: got %q, want %q", name, got.String(), want)
-		}
+	}
+}
+
+func TestVariableOfOtherSoftwareGetsAWarning(t *testing.T) {
+	var got strings.Builder
+	err := checkVariables(&got, &cli.Command{Name: "p"}, []string{"RAFT_COLOUR=x"})
+	if want := "p: warning: unknown environment variable RAFT_COLOUR\n"; got.String() != want ||
+		err != nil {
+		t.Errorf("got %v and %q, want %q", err, &got, want)
 	}
 }

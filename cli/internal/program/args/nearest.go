@@ -22,9 +22,9 @@ const (
 	lettersPerTypo = 3 // a word of 3 to 5 letters may have one typo, and a longer word two
 )
 
-// similar returns the suggestions for the known words that are nearest to a wrong one, or nil if
+// Similar returns the suggestions for the known words that are nearest to a wrong one, or nil if
 // none is within a few typos of it.
-func similar(wrong string, suggestions map[string][]string) (best []string) {
+func Similar(wrong string, suggestions map[string][]string) (best []string) {
 	fewest := min(len(wrong)/lettersPerTypo, maxTypos)
 	for _, known := range slices.Sorted(maps.Keys(suggestions)) {
 		switch typos := distance(wrong, known); {

@@ -61,7 +61,7 @@ func (s *sorter) commandsLike(word string) []string {
 	if find(s.command.Flags, word) != nil {
 		return []string{here + " --" + word}
 	}
-	return similar(word, beside)
+	return Similar(word, beside)
 }
 
 // addCommands adds the command lines of the visible commands below c, by their names.
@@ -134,7 +134,7 @@ func (s *sorter) flagsLike(name string) []string {
 			}
 		}
 	}
-	return similar(name, known)
+	return Similar(name, known)
 }
 
 func namesOf(flags []cli.Flag) (names []string) {
