@@ -25,6 +25,7 @@ func newHost(t *testing.T) host {
 	for _, entry := range os.Environ() {
 		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "RAFT_") {
 			t.Setenv(name, "")
+			os.Unsetenv(name)
 		}
 	}
 	dir := t.TempDir()

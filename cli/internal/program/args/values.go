@@ -97,6 +97,12 @@ func Address(text string) string {
 	return text
 }
 
+// targets are the flags that say where a command acts, with what they name. An empty variable, as
+// from one of the shell that is not set, must not stand for their defaults.
+var targets = map[string]string{
+	OnMachine: "a machine, such as default", "context": "a context", "endpoints": "the nodes",
+}
+
 // environment returns flags for the environment variables whose values the library would refuse, or
 // parse differently.
 func (s *sorter) environment(lookup func(string) (string, bool)) (words []string, err error) {
@@ -118,8 +124,8 @@ func (s *sorter) environment(lookup func(string) (string, bool)) (words []string
 			ignoreVariables(f)
 			continue
 		}
-		if text == "" && f.Names()[0] == OnMachine { // as from a variable of the shell that is not set
-			return nil, exit.Usagef("%s is empty; unset it, or name a machine, such as default", variable)
+		if what, ok := targets[f.Names()[0]]; ok && text == "" {
+			return nil, exit.Usagef("%s is empty; unset it, or name %s", variable, what)
 		}
 		if text == "" {
 			continue
