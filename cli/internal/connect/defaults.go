@@ -14,8 +14,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/config/configfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // useDefaults sets the flags that neither the command line nor the environment sets, from the first
@@ -50,8 +50,7 @@ func (o *Options) useOwnDefaults(
 		return secrets, "", o.replaceMachine(c, Context{})
 	}
 	if name == "" && hasEndpoints {
-		o.warnOfSkippedContext(c)
-		return secrets, "", nil
+		return secrets, "", o.checkSkippedContext(c)
 	}
 	all, err := ReadContexts(o.Files.Contexts)
 	if err != nil {
@@ -59,12 +58,15 @@ func (o *Options) useOwnDefaults(
 	}
 	var from Context
 	if name = cmp.Or(name, all.Current); name == "" {
-		from, source = o.localNode(), o.Files.Node
+		source = o.Files.Node
+		from, err = o.localNode(c)
 		from.TokenFile = o.localToken(c, from)
-	} else if from, err = all.Find(name); err != nil {
-		return secrets, "", err
 	} else {
 		source = "context " + name
+		from, err = all.Find(name)
+	}
+	if err != nil {
+		return secrets, "", err
 	}
 	if in != nil && name != in.Name {
 		if err := o.replaceMachine(c, from); err != nil {
@@ -138,10 +140,16 @@ func (x Context) without(c *cli.Context) Context {
 }
 
 // localNode returns the way to the nodes of the configuration file on this host. It is empty if
-// there is none, or if the default endpoints include its nodes.
-func (o Options) localNode() Context {
-	if o.Files.Node == "" {
-		return Context{}
+// there is none, or if the default endpoints include its nodes. A file that the user has named must
+// exist. The error is exit.ErrUsage.
+func (o Options) localNode(c *cli.Context) (Context, error) {
+	path, isSet := os.LookupEnv(configVariable)
+	isSaid := program.Said(c, "config")
+	switch {
+	case isSet && path == "" && !isSaid:
+		return Context{}, exit.Usagef("%s is empty; unset it, or name a file", configVariable)
+	case o.Files.Node == "":
+		return Context{}, nil
 	}
 	node, err := configfile.ReadClient(o.Files.Node)
 	var endpoints []Endpoint
@@ -150,18 +158,18 @@ func (o Options) localNode() Context {
 			err = fmt.Errorf("%s: %w", o.Files.Node, err)
 		}
 	}
-	if err != nil {
-		if !errors.Is(err, fs.ErrNotExist) {
-			quote.Fprintf(o.Err, "warning: using the default endpoints: %v\n", err)
-		}
-		return Context{}
+	if errors.Is(err, fs.ErrNotExist) && !isSet && !isSaid {
+		return Context{}, nil
+	} else if err != nil {
+		return Context{}, exit.Usagef("%s; correct that, or name the cluster by --endpoints or "+
+			"--context", err.Error())
 	}
 	x := Context{TLS: node.TLS, CA: node.CA, Cert: node.Cert, Key: node.Key}
 	usual, _ := ParseEndpoints(defaultEndpoints) // a constant
 	if slices.ContainsFunc(endpoints, func(e Endpoint) bool { return !slices.Contains(usual, e) }) {
 		x.Endpoints = strings.Join(node.Endpoints, ",")
 	}
-	return x
+	return x, nil
 }
 
 // localToken returns the file in which init has saved the admin's token, if this process may read

@@ -91,3 +91,39 @@ func TestTokenOfInitGoesOnlyToTheClusterOfItsFile(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadableConfigurationIsRefused(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{"broken": "[nodes", "address": "peer-apis = 1=a"} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		path    string
+		isNamed bool // by the variable
+		flags   string
+		want    exit.Code
+	}{
+		{"missing", false, "", exit.OK},
+		{"missing", true, "", exit.Usage},
+		{"", true, "", exit.Usage},
+		{".", false, "", exit.Usage},
+		{"broken", false, "", exit.Usage},
+		{"address", false, "", exit.Usage},
+		{"broken", true, "--endpoints a:1", exit.OK},
+		{"broken", true, "--context none", exit.OK},
+	} {
+		env := environmentOf(t, program.Files{}, nil)
+		env.Files.Node = c.path
+		if c.isNamed {
+			t.Setenv(configVariable, c.path)
+		}
+		probe := &cli.Command{Name: "probe", Flags: Flags()}
+		probe.Action = Action(env, 0, 0, func(*cli.Context, Options) error { return nil })
+		got := program.Run(t.Context(), env.Streams, probe, strings.Fields("probe "+c.flags))
+		if got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}

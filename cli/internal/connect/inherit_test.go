@@ -97,11 +97,15 @@ func TestChildInheritsTheConnection(t *testing.T) {
 		"RAFT_TLS=false", "RAFT_TLS_NAME=n", "RAFT_ON_MACHINE=v", "RAFT_TOKEN_FILE=file",
 	} {
 		for _, flags := range []string{
-			"", "--context staging", "--context none", "--endpoints x:1 --cluster c --tls.name x",
+			"", "--context staging", "--context none",
+			"--endpoints x:1 --cluster c --tls.name x --on-machine default",
 			"--user bob --password-file file", "--token-file file", "--on-machine default",
 			"--context staging --endpoints x:1", "--tls=false",
 		} {
 			use("prod")
+			if variables == "RAFT_ENDPOINTS=e:1" {
+				use("staging") // it names no machine that the endpoints would drop
+			}
 			t.Chdir(dir)
 			want, child, warning := connectionAndWarning(t, files, strings.Fields(variables), flags)
 			if overriding, ok := overridingFlags[variables]; ok && overriding.MatchString(flags) {

@@ -21,7 +21,8 @@ func TestNothingLeadsToDefaultSilently(t *testing.T) {
 	for _, c := range []struct{ variable, flags, want string }{
 		{"", "", "[RAFT_ON_MACHINE=a]"},
 		{"", "--context none", "[]"},
-		{"", "--endpoints a:1", "warning: using the machine default, not a"},
+		{"", "--endpoints a:1", "probe: the current context c names the machine a, but"},
+		{"RAFT_ENDPOINTS=a:1", "", "probe: the current context c names the machine a, but"},
 		{"", "--endpoints a:1 --context none", "[]"},
 		{"", "--endpoints a:1 --context c", "[RAFT_ON_MACHINE=a]"},
 		{"", "--context=", "probe: --context is empty"},

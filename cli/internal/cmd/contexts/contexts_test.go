@@ -225,13 +225,14 @@ func TestClientFindsTheNodeOfItsHost(t *testing.T) {
 		"id = 1\napi_listen = :7\npeers = 2=b:9\n":                 "[{1 127.0.0.1:7} {2 b:8102}]",
 		"peer-apis = 1=a:7,2=b:7\n[api.tls]\ncert = c\n":           "[{1 a:7} {2 b:7}] tls=true.",
 		"base_address = h\n[api.tls]\ncert = c\nmode = optional\n": "{3 h:8103}] tls=false.",
-		"id\n": "node.ini:1",
 	} {
 		h.write(h.files.Node, text)
 		h.run("probe", 0, want)
 		h.run("probe --context none", 0, usual)
 		h.run("probe --endpoints x:1", 0, "[{0 x:1}] tls=false.")
 	}
+	h.write(h.files.Node, "id\n")
+	h.run("probe", exit.Usage, "node.ini:1")
 	h.write(h.files.Node, "id = 4\n")
 	h.run("context add a --endpoints a:1 --use", 0, "OK")
 	h.run("probe", 0, "[{0 a:1}]")
