@@ -70,7 +70,7 @@ func storeFlag(c *cli.Context, flag string) (datadir.Place, error) {
 }
 
 func run(c *cli.Context, o Options) error {
-	stores := pluginflags.Stores(c, o.Err)
+	stores := pluginflags.Stores(c)
 	r, err := datadir.Migrate(c.Context, o.From, o.To, stores, o.Check, progress.New(o.Err))
 	if err != nil {
 		return err

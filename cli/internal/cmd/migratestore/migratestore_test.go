@@ -102,7 +102,7 @@ func TestStoreGetsItsOptionsAsInANode(t *testing.T) {
 		want(t, dir, line+" --config "+right, text)
 	}
 	want(t, dir, "why --data DIR", "wrong key")
-	for _, variables := range [][2]string{{right, ""}, {wrong, "right"}, {"missing.ini", "right"}} {
+	for _, variables := range [][2]string{{right, ""}, {wrong, "right"}} {
 		t.Setenv("RAFT_CONFIG", variables[0])
 		if variables[1] != "" {
 			t.Setenv("RAFT_STORE_SAFE_KEY", variables[1])
@@ -117,15 +117,13 @@ func TestStoreGetsItsOptionsAsInANode(t *testing.T) {
 	}
 }
 
-// Releases up to 0.7 did not read the file, so jobs may have a variable that leads nowhere.
-func TestUnreadableFileOfTheVariableIsIgnored(t *testing.T) {
+func TestUnreadableConfigurationIsRefused(t *testing.T) {
 	const check = "migrate-store --from wal:DIR --to bbolt:DIR --check"
 	dir, unreadable := newDir(t), t.TempDir() // root can read any regular file
 	want(t, dir, check+" --config "+unreadable, "migrate-store --help")
-	for _, path := range []string{unreadable, configFile(t, "[broken")} {
+	for _, path := range []string{unreadable, "missing.ini", configFile(t, "[broken")} {
 		t.Setenv("RAFT_CONFIG", path)
-		want(t, dir, check, "RAFT_CONFIG is ignored")
-		want(t, dir, check, "OK groups")
+		want(t, dir, check, "migrate-store --help")
 	}
 }
 

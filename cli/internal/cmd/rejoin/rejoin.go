@@ -49,7 +49,7 @@ func New(s program.Streams) *cli.Command {
 			case c.NArg() != 1:
 				return exit.Usagef("rejoin: %d arguments given, want DIR", c.NArg())
 			}
-			return run(Options{s, c.Args().First(), json}, pluginflags.Stores(c, s.Err))
+			return run(Options{s, c.Args().First(), json}, pluginflags.Stores(c))
 		},
 	}
 }

@@ -4,18 +4,14 @@ package pluginflags
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/config/configfile"
-	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
 
@@ -83,13 +79,10 @@ func optionsOf(kind plugins.Kind, plugin string) []plugins.Option {
 // Stores returns a datadir.Stores for a command. As in a node, an option comes from its flag, else
 // from its variable, else from the configuration file. A command without the flags of OfStores
 // reads their variables all the same.
-func Stores(c *cli.Context, warnings io.Writer) func(store string) (map[string]string, error) {
-	var warned sync.Once
+func Stores(c *cli.Context) func(store string) (map[string]string, error) {
 	return func(store string) (map[string]string, error) {
 		inFile, err := readFile(c, store)
-		if err != nil && !program.Said(c, "config") { // as a client goes on
-			warned.Do(func() { quote.Fprintf(warnings, "warning: RAFT_CONFIG is ignored: %v\n", err) })
-		} else if err != nil {
+		if err != nil {
 			return nil, exit.Usagef("%s", err.Error()) // no fs.ErrNotExist, which means a lost log
 		}
 		return Options(plugins.Store, store, func(flag string) (string, bool) {

@@ -122,7 +122,7 @@ func Parse(
 // Of returns the source that --from names, else the one at path, else the cluster own.
 func Of(c *cli.Context, env connect.Env, path string, own *connect.Options) (s Source, err error) {
 	s.path, s.from, s.cluster = path, c.String("from"), own
-	s.stores = pluginflags.Stores(c, env.Err)
+	s.stores = pluginflags.Stores(c)
 	switch {
 	case c.IsSet("from") && (path != "" || s.from == ""):
 		err = exit.Usagef("--from takes one source, in place of a URL or a directory as an argument")
