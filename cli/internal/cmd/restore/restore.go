@@ -72,7 +72,8 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 			Usage: "beside waiting nodes: `TIME` to wait for the cluster to form, or to serve",
 		}, &cli.BoolFlag{
 			Name: "plan", Aliases: []string{"dry-run"}, DisableDefaultText: true,
-			Usage: "only test the backup: load every machine, without a cluster",
+			EnvVars: []string{"RAFT_PLAN"},
+			Usage:   "only test the backup: load every machine, without a cluster",
 		}, &cli.DurationFlag{
 			Name: "max-age", DefaultText: "any",
 			Usage: "with --plan: fail if the state of a machine is older than this `TIME`",
