@@ -102,13 +102,10 @@ func TestPlanAndDryRunAreOneFlag(t *testing.T) {
 			continue
 		}
 		name := c.Flags[at].Names()[0] // the command asks for this name
-		// A rollback of 0.7 ignores the variable, and must not become a plan by it.
-		readsVariable := slices.Contains(c.Path, "script") && !slices.Contains(c.Path, "rollback") ||
-			c.Name == "restore"
 		for flags, want := range map[string]bool{
 			"--plan": true, "--dry-run": true, "--dry-run --plan": true,
 			"--plan=false": false, "--dry-run=false": false,
-			"": readsVariable,
+			"": true,
 		} {
 			words := slices.Concat(c.Path, strings.Fields(flags))
 			got := parsed(t, command(program.Streams{}), words...)

@@ -9,6 +9,8 @@
 //     also shows at the top level
 //   - any other: commandWith in cli/cli.go
 //
+// RAFT_PLAN stops a new command unless it has connect.PlanFlag, or program/plan.go lists it.
+//
 // These folders do not have the name of their command:
 //
 //	acceptreplay     accept-replay

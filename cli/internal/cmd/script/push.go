@@ -53,6 +53,7 @@ func checkCommand(env connect.Env) *cli.Command {
 }
 
 func pushCommand(env connect.Env) *cli.Command {
+	shared := append(connect.MachineFlags(), connect.PlanFlag(), forceFlag())
 	return &cli.Command{
 		Name: "push", Usage: "install a new version", ArgsUsage: "FILE [SOURCE]",
 		Description: "Replaces the running script, on all nodes at the same index of the log. If\n" +
@@ -76,7 +77,7 @@ func pushCommand(env connect.Env) *cli.Command {
 			"  tidelock script push shop.lua --on-machine 'tenant-*' --strict\n" +
 			"  tidelock script push shop.lua --replay 1h\n" +
 			"  tidelock script push shop.lua --plan",
-		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{planFlag(), forceFlag(), &cli.BoolFlag{
+		Flags: slices.Concat(shared, []cli.Flag{&cli.BoolFlag{
 			Name: "wait", Usage: "wait until all rows are converted, and show the progress",
 		}, &cli.BoolFlag{
 			Name: "strict", Category: "data at risk", DisableDefaultText: true,

@@ -37,12 +37,6 @@ func New(env connect.Env) *cli.Command {
 	}
 }
 
-func planFlag() cli.Flag {
-	f := connect.PlanFlag()
-	f.EnvVars = []string{"RAFT_PLAN"}
-	return f
-}
-
 // session is a connect.Session with the calls of this package.
 type session struct{ *connect.Session }
 

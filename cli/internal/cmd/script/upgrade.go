@@ -27,7 +27,7 @@ func upgradeCommand(env connect.Env) *cli.Command {
 			"  tidelock script upgrade --plan\n" +
 			"  tidelock script upgrade --on-machine 'tenant-*'   # in steps, like script push\n" +
 			"  tidelock script upgrade",
-		Flags: append(append(connect.MachineFlags(), planFlag()), rolloutFlags()...),
+		Flags: append(append(connect.MachineFlags(), connect.PlanFlag()), rolloutFlags()...),
 		Action: connect.Action(env, 0, 0, func(c *cli.Context, common connect.Options) error {
 			r, err := parseRollout(c, common)
 			if err != nil {

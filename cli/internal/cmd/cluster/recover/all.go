@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
 	"github.com/tidelock-raft/tidelock/core"
@@ -35,7 +36,8 @@ func checkFlags(c *cli.Context) error {
 		others, text = []string{"survivors", "held", "on-machine", "replicas"}, "cannot be used with "+
 			"--all"
 	}
-	if at := slices.IndexFunc(others, c.IsSet); at >= 0 {
+	isSaid := func(flag string) bool { return program.Said(c, flag) }
+	if at := slices.IndexFunc(others, isSaid); at >= 0 {
 		return exit.Usagef("recover: --%s %s", others[at], text)
 	}
 	return nil
