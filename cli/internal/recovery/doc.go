@@ -5,7 +5,7 @@
 //	moment         replays a log up to a moment
 //	resolve        finds the state of each machine in a backup file, an archive or a log
 //	backupurl      opens the URL of scheduled backups, and chooses among what is there
-//	backupset      reads and writes the file of cluster snapshot save --all
+//	backupset      reads and writes the file with the backups of all machines
 //	datadir        reads and changes the data directory of a stopped node
 //	migrate        copies one store to another
 //	machineplugin  loads a stored state into its machine plugin

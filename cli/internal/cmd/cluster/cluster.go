@@ -36,7 +36,7 @@ func New(env connect.Env) *cli.Command {
 			"  tidelock cluster transfer 2\n" +
 			"  tidelock cluster remove 1 --plan\n" +
 			"  tidelock cluster resync 3\n" +
-			"  tidelock cluster snapshot save --all monday.tar   # a backup",
+			"  tidelock cluster snapshot save monday.tar   # a backup",
 		Subcommands: slices.Concat(
 			program.Commands("inspect", status.New(env), health.New(env), why.New(env), members.New(env)),
 			program.Commands("change the members", change.New(env)...),

@@ -1,6 +1,7 @@
 package export
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/files"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/backupset"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/backup"
@@ -26,7 +28,7 @@ func (o options) fromBackup(ctx context.Context) (exported, error) {
 		return exported{}, err
 	}
 	defer scratch.Close()
-	c := &collection{name: o.collection, scratch: scratch.File}
+	c := &collection{name: o.collection, machine: o.named, scratch: scratch.File}
 	if err := o.load(c); err != nil {
 		return exported{}, err
 	}
@@ -51,13 +53,23 @@ func (o options) load(c *collection) error {
 		in, name = file, o.snapshot
 	}
 	o.meter.Step("reading the backup", files.Size(in), progress.Bytes)
-	return c.read(io.TeeReader(in, o.meter), name)
+	file := bufio.NewReader(io.TeeReader(in, o.meter))
+	head, _ := file.Peek(backupset.HeadBytes) // a later read fails too
+	if !backupset.Begins(head) {
+		return c.read(file, name)
+	}
+	member, err := backupset.Seek(file, cmp.Or(o.OnMachine, core.DefaultMachine), name)
+	if err != nil {
+		return err
+	}
+	return c.read(member, name)
 }
 
 // collection is a machine that restores only the rows of one collection.
 type collection struct {
 	core.StateMachine // nil: sessions call only Restore
 	name              string
+	machine           string // that the backup must be of; empty: any
 	scratch           *os.File
 
 	source
@@ -71,6 +83,9 @@ func (c *collection) read(r io.Reader, path string) error {
 		return err
 	}
 	meta := body.Meta()
+	if got := cmp.Or(meta.Name, core.DefaultMachine); got != cmp.Or(c.machine, got) {
+		return exit.Usagef("%s is a backup of machine %s, not of %s", path, got, c.machine)
+	}
 	c.index, c.time = meta.Snapshot.Index, meta.Snapshot.Time/1e6
 	err = session.Wrap(c).Restore(body)
 	if _, damage := io.Copy(io.Discard, body); damage != nil {

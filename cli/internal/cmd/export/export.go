@@ -20,6 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/input/rowfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/files"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
@@ -35,6 +36,7 @@ type options struct {
 	file       string // -: standard output
 	format     rowfile.Format
 	snapshot   string // a backup to read instead of the cluster
+	named      string // the machine that the command line names; empty: none
 	past       past.Request
 	meter      *progress.Meter
 }
@@ -52,7 +54,7 @@ func New(env connect.Env) *cli.Command {
 			"  tidelock export orders | jq .value.total\n" +
 			"  tidelock export orders today --on-machine 'tenant-*'\n" +
 			"  tidelock export orders earlier.jsonl --before 1207\n" +
-			"  tidelock export kv monday.jsonl --snapshot monday.snap",
+			"  tidelock export kv monday.jsonl --snapshot monday.tar",
 		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{
 			rowfile.FormatFlag("jsonl"),
 			&cli.StringFlag{Name: "snapshot", Usage: "read this backup `FILE` instead of the cluster"},
@@ -79,6 +81,9 @@ func export(env connect.Env, c *cli.Context, file string) error {
 	o := options{
 		Options: common, collection: c.Args().First(), file: file, snapshot: c.String("snapshot"),
 		meter: progress.New(env.Err),
+	}
+	if program.Said(c, args.OnMachine) {
+		o.named = c.String(args.OnMachine)
 	}
 	if o.past, err = past.Parse(c, env, common); err != nil {
 		return err

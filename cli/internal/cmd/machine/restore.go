@@ -49,7 +49,7 @@ func newRestore(env connect.Env) *cli.Command {
 			"(--history of the nodes). FILE may then be the URL of an archived log, or the data\n" +
 			"directory of a stopped node.\n\n" +
 			"With --all in place of NAME, it restores every machine but default from a file of\n" +
-			"cluster snapshot save --all or from scheduled backups, each with its number of\n" +
+			"cluster snapshot save or from scheduled backups, each with its number of\n" +
 			"replicas, or at most --replicas. It changes no existing machine, and can be repeated.\n" +
 			"After an interrupted tidelock restore, a URL stands for the moment of that restore.\n\n" +
 			"  tidelock cluster snapshot save shop.snap --on-machine shop\n" +

@@ -55,9 +55,8 @@ func (rest others) all() []string {
 // print says how to restore the machines. listed are those that the restored backup lists.
 func (rest others) print(w io.Writer, c server.Config, listed []string, resetsTime bool) {
 	if rest.source == "" && len(listed) > 0 {
-		quote.Fprintf(w, "the backup does not have the other machines (%s), as one of cluster snapshot "+
-			"save --all would; when all nodes run, for each: tidelock machine restore NAME FILE\n",
-			datadir.Some(listed))
+		quote.Fprintf(w, "the backup does not have the other machines (%s); when all nodes run, "+
+			"for each: tidelock machine restore NAME FILE\n", datadir.Some(listed))
 	}
 	if len(rest.lacks) > 0 {
 		quote.Fprintf(w, "warning: the backup is partial, and lacks %s\n", datadir.Some(rest.lacks))

@@ -85,7 +85,7 @@ func nodeIDsJob(s *site) {
 			if got := c.statusIDs(fmt.Sprint("--target ", h.id)); !slices.Equal(got, []core.NodeID{h.id}) {
 				s.t.Errorf("%s: status --target %d is that of the nodes %d", c.name, h.id, got)
 			}
-			c.run("raft-client cluster snapshot save %d.snap --from %[1]d", h.id).
+			c.run("raft-client cluster snapshot save %d.snap --from %[1]d --on-machine default", h.id).
 				is(fmt.Sprintf(`^OK.* node=%d `, h.id))
 			c.run("raft-client get greeting --read stale --target %d", h.id).is(`^hello\n`)
 		}

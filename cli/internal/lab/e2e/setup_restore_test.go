@@ -44,7 +44,7 @@ func repeatedRestoreJob(s *site) {
 	s.saveAll()
 	s.desk.run("%s call place 1 later", onShop).ok()
 	s.desk.run("raft-client cluster snapshot save /mnt/later.tar --all").ok()
-	s.desk.run("raft-client cluster snapshot save /mnt/default.snap").ok()
+	s.desk.run("raft-client cluster snapshot save /mnt/default.snap --on-machine default").ok()
 	s.destroyAll()
 	s.startAll()
 	s.voter.run("%s /mnt/default.snap", restoreLine).

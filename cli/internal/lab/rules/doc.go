@@ -51,7 +51,7 @@
 //     have committed a new entry without it, the node deletes it and fetches it again under a new
 //     disk id; until then it is kept. Damage to default, or that cannot be tied to one machine,
 //     stops the node.
-//  10. A backup of the cluster is whole, or says what it lacks. save --all holds every machine
+//  10. A backup of the cluster is whole, or says what it lacks. Its file holds every machine
 //     that existed while it ran, each as rule 2 demands. Each machine is consistent by itself;
 //     they are not from the same instant. A restore returns names, numbers of replicas and grants.
 //     It changes no existing machine and names each one that it creates. It can be repeated,

@@ -51,7 +51,8 @@ func (w *Workload) keepSaving(ctx context.Context, r *rand.Rand) {
 
 func (w *Workload) saveBackup(ctx context.Context, endpoints string) error {
 	b := Backup{Span: Span{Begin: time.Now()}, File: filepath.Join(w.config.Dir, w.newID()+".snap")}
-	_, err := w.operateOn(ctx, "cluster", "snapshot", "save", b.File, "--endpoints", endpoints)
+	_, err := w.operateOn(ctx, "cluster", "snapshot", "save", b.File, "--endpoints", endpoints,
+		"--on-machine", core.DefaultMachine)
 	if err != nil {
 		return err
 	}

@@ -99,7 +99,7 @@ func (l location) move(history, from, to string) {
 func TestNameSelectsTheMachineOfABackup(t *testing.T) {
 	withLocation(t, func(t *testing.T, l location, _ bool) {
 		l.write("one")
-		l.o.says("1", "cluster snapshot save DIR/default.snap", "OK")
+		l.o.says("1", "cluster snapshot save DIR/default.snap --on-machine default", "OK")
 		l.o.says("1", "cluster snapshot save DIR/all.tar --all", "OK")
 		at, file := time.Now().UTC().Format(time.RFC3339Nano), l.url+"/"+l.newest().Name
 		l.Pass(time.Second)
@@ -296,7 +296,7 @@ func TestRestoreOfAnUnfinishedRestoreLosesNothing(t *testing.T) {
 		l.put("k", "default-new")
 		l.Pass(42 * time.Second)
 		l.loseDisks([]core.NodeID{1}, l.url, "(shop)")
-		l.o.says("1", "cluster snapshot save DIR/default.snap", "OK")
+		l.o.says("1", "cluster snapshot save DIR/default.snap --on-machine default", "OK")
 		l.o.says("1", "machine restore shop DIR/default.snap", "not of machine shop")
 		l.o.says("1", "machine restore --all "+l.url, "had not restored machine shop yet")
 		l.o.says("1", "get k", "default-new")

@@ -33,20 +33,49 @@ func (f *fleet) loseDisks(ids []core.NodeID, backup, want string) {
 	f.Pass(5 * time.Second)
 }
 
+func TestBackupHasEveryMachine(t *testing.T) {
+	withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
+		o := operator{f.Cluster}
+		f.CreateMachine("shop", teller, 3)
+		f.put("k", "of default")
+		o.says("123", "call put k of-shop --on-machine shop", "OK")
+		f.Pass(time.Second)
+		check := func(ids, flags string) {
+			t.Helper()
+			o.exits(exit.OK, ids, "cluster snapshot save DIR/all --force"+flags, " machines=2 ")
+			o.says("", "export kv --snapshot DIR/all", "of default")
+			o.says("", "export kv --snapshot DIR/all --on-machine shop", "of-shop")
+		}
+		for _, flags := range []string{"", " --all", " --partial", " --target 2"} {
+			check("123", flags)
+		}
+		o.says("", "export kv --snapshot DIR/all --on-machine shpo", "no backup of machine shpo")
+		o.says("123", "cluster snapshot save DIR/one --on-machine default", "OK")
+		o.exits(exit.Usage, "", "export kv --snapshot DIR/one --on-machine shop", "not of shop")
+		f.Host(1).Kill()
+		f.Host(2).Kill()
+		f.Pass(10 * time.Second)
+		check("3", " --from 3")
+		f.Host(1).Start()
+		f.Host(2).Start()
+	})
+}
+
 func TestBackupSaysWhatItLacks(t *testing.T) {
 	withTenants(t, func(t *testing.T, y tenancy) {
 		o, lost := operator{y.Cluster}, y.alone[3]
-		o.says("123", "cluster snapshot save DIR/one.snap", "lacks the other machines (a, b, c and shop)")
-		o.says("123", "machine restore --all DIR/one.snap", "was not written by")
-		o.says("123", "cluster snapshot save DIR/x --all --from 1", "do not apply")
+		o.says("123", "cluster snapshot save DIR/one.snap --on-machine default", "OK file=")
+		o.says("123", "machine restore --all DIR/one.snap", "has only one machine")
 		o.says("123", "cluster snapshot save DIR/x --all --on-machine a", "do not apply")
-		o.says("123", "cluster snapshot save DIR/x --partial", "needs --all")
+		o.says("123", "cluster snapshot save DIR/x --partial --on-machine a", "do not apply")
+		o.says("123", "cluster snapshot save DIR/x --from 3", "no file was written")
 		y.Host(3).Kill()
-		o.says("12", "cluster snapshot save DIR/all.tar --all", "it would lack "+lost+";")
+		o.says("12", "cluster snapshot save DIR/all.tar", "it would lack "+lost+";")
 		if left := must(filepath.Glob(y.Dir + "/all.tar*")); len(left) > 0 {
 			t.Errorf("a failed backup has left %v", left)
 		}
-		o.says("12", "cluster snapshot save DIR/all.tar --all --partial", "machines=4 lacks=1")
+		o.says("12", "cluster snapshot save DIR/all.tar --partial", "machines=4 lacks=1")
+		y.Check(os.Rename(y.Dir+"/all.tar.partial", y.Dir+"/all.tar"))
 		y.loseDisks([]core.NodeID{1, 2, 3}, y.Dir+"/all.tar", "partial, and lacks "+lost)
 		o.says("123", "machine restore --all DIR/all.tar", "1 of 4 machines were not restored ("+lost)
 		if d := y.Settle(); len(d.Groups) != 3 {
@@ -83,17 +112,16 @@ func TestBackupNamesAReplicaThatCanBeCopied(t *testing.T) {
 	})
 }
 
-func TestStrictBackupFailsAndKeepsTheCompleteOne(t *testing.T) {
+func TestPartialBackupFailsAndKeepsTheCompleteOne(t *testing.T) {
 	withTenants(t, func(t *testing.T, y tenancy) {
 		const save, strict = "cluster snapshot save DIR/all.tar", " --all --partial --strict"
 		o, path := operator{y.Cluster}, y.Dir+"/all.tar"
-		o.exits(exit.Usage, "123", save+" --all --strict", "needs --partial")
-		o.exits(exit.Usage, "123", "cluster snapshot save -"+strict, "needs a file")
 		o.exits(exit.OK, "123", save+strict, "OK file="+path+" machines=5")
 		complete := must(os.ReadFile(path))
 
 		y.Host(3).Kill()
-		o.exits(exit.Failed, "12", save+strict+" --force", "PARTIAL file="+path+".partial machines=4")
+		o.exits(exit.Failed, "12", save+" --partial --force",
+			"PARTIAL file="+path+".partial machines=4")
 		o.exits(exit.Failed, "12", save+strict+" --force --output json", `all.tar.partial","machines"`)
 		o.says("", "cluster snapshot inspect DIR/all.tar.partial", y.alone[3])
 		if !bytes.Equal(must(os.ReadFile(path)), complete) {
@@ -105,7 +133,7 @@ func TestStrictBackupFailsAndKeepsTheCompleteOne(t *testing.T) {
 		if left := must(filepath.Glob(path + "*")); len(left) != 1 {
 			t.Errorf("got the files %v, want only the partial backup", left)
 		}
-		o.exits(exit.OK, "12", save+" --all --partial", "PARTIAL file="+path+" machines=4")
+		o.exits(exit.Failed, "12", "cluster snapshot save - --partial", "PARTIAL file=- machines=4")
 	})
 }
 

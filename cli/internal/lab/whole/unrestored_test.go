@@ -168,9 +168,9 @@ func TestBackupsNameUnrestoredMachines(t *testing.T) {
 			t.Errorf("the backup of b: %v", err)
 		}
 		o.says("123", "cluster snapshot save DIR/all.tar --all", "it would lack b;")
-		o.says("123", "cluster snapshot save DIR/all.tar --all --partial", "PARTIAL")
+		o.says("123", "cluster snapshot save DIR/all.tar --partial", "PARTIAL")
 
-		h.restoreDefault(h.Dir+"/all.tar", 1, 2, 3)
+		h.restoreDefault(h.Dir+"/all.tar.partial", 1, 2, 3)
 		h.wantUnrestored("a", "b")
 		if got := h.Directory().Awaited("b"); got.History != old.History {
 			t.Errorf("after a second restore: got %+v, want the history of %+v", got, old)

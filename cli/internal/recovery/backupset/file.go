@@ -71,6 +71,22 @@ func sumOf(manifest []byte) []byte {
 	return fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(manifest), manifestName)
 }
 
+// Seek reads a file up to the backup of a machine, and returns that, unverified. Unlike Read, it
+// also suits a pipe. The path is used in errors.
+func Seek(file io.Reader, machine, path string) (io.Reader, error) {
+	members, want := tar.NewReader(file), Machine{Name: machine}.member()
+	for {
+		switch head, err := members.Next(); {
+		case err == io.EOF:
+			return nil, fmt.Errorf("%s has no backup of machine %s", path, machine)
+		case err != nil:
+			return nil, &core.CorruptError{Path: path, Offset: -1, Err: err}
+		case head.Name == want:
+			return members, nil
+		}
+	}
+}
+
 // Set is a file whose manifest and structure were checked.
 type Set struct {
 	Manifest

@@ -34,8 +34,8 @@ func (o opener) openFile(ctx context.Context, path string) (*Cluster, error) {
 	}
 	if o.OnlyNamed && !in.isSet() {
 		_ = in.Close() // it was only read
-		return nil, exit.Usagef("restore: %s was not written by cluster snapshot save --all; for one "+
-			"machine, replace --all by its name, and for scheduled backups use their URL", path)
+		return nil, exit.Usagef("restore: %s has only one machine; replace --all by a name for it, or "+
+			"use the URL of scheduled backups", path)
 	}
 	file, closeFile, err := in.seekable()
 	if err != nil {
@@ -85,7 +85,7 @@ func isScheduled(path string) bool {
 	return errSum == nil && errMachines == nil && filepath.Ext(path) == ".snap"
 }
 
-// clusterIn returns the machines of a file of save --all.
+// clusterIn returns the machines of a file of package backupset.
 func clusterIn(set *backupset.Set) *Cluster {
 	var all []Machine
 	for _, m := range set.Machines {
@@ -119,7 +119,7 @@ func clusterOfOne(file *os.File, name string) (*Cluster, error) {
 		c.Default.Path = name
 	}
 	for _, g := range d.Machines() {
-		c.Machines = append(c.Machines, lacking(g.Name, "cluster snapshot save has run without --all"))
+		c.Machines = append(c.Machines, lacking(g.Name, "the file has only one machine"))
 	}
 	return c, nil
 }

@@ -48,7 +48,7 @@ func (in input) Close() error {
 	return in.file.Close()
 }
 
-// isSet reports whether the input is a file of save --all.
+// isSet reports whether the input is a file of package backupset.
 func (in input) isSet() bool {
 	head, _ := in.Peek(backupset.HeadBytes) // a later read fails too
 	return backupset.Begins(head)

@@ -1,6 +1,6 @@
 // Package resolve takes a source of backups to the states of its machines. A source is a file of
-// cluster snapshot save, with or without --all, the URL of scheduled backups, or a log that reaches
-// back to a moment. The package only reads; backupurl.Locate chooses among histories.
+// cluster snapshot save, with one machine or all, the URL of scheduled backups, or a log that
+// reaches back to a moment. The package only reads; backupurl.Locate chooses the history.
 //
 // Read next: file.go, scheduled.go, moment.go, named.go, one.go for one machine, and awaited.go.
 package resolve
@@ -81,7 +81,7 @@ type Backup struct {
 	Bytes    int64         // zero: unknown
 	Replayed *moment.Saved // nil: the state is that of a file
 
-	beside backupset.Machine // the default machine, if One has read a file of save --all
+	beside backupset.Machine // the default machine, if One has read a file of all machines
 }
 
 // Open lists the machines of a source. path is the argument that names it, and r is the result of

@@ -19,13 +19,14 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/backup"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // maxRounds bounds how often the directory is read again for machines that are new.
 const maxRounds = 3
 
-// partialSuffix ends the name under which --strict writes a backup that lacks a machine.
+// partialSuffix ends the name under which --partial writes a backup that lacks a machine.
 const partialSuffix = ".partial"
 
 var (
@@ -34,7 +35,7 @@ var (
 	errPartial    = errors.New("the backup is partial")
 )
 
-// savedAll is the result of save --all in JSON.
+// savedAll is the result for several machines in JSON.
 type savedAll struct {
 	File     string              `json:"file"`
 	Machines []backupset.Machine `json:"machines"`
@@ -67,58 +68,40 @@ type collector struct {
 // collected is the backup of a machine, or why there is none.
 type collected struct {
 	backupset.Machine
-	err error
+	path string
+	meta backup.Meta
+	err  error
 }
 
-// runAll writes all machines to one file or, if that is -, to out. It prints the result.
-func (o Save) runAll(ctx context.Context, out io.Writer) error {
-	parent, pattern := filepath.Dir(o.File), filepath.Base(o.File)+".*.tmp"
+// deliverSet writes all machines to o.File or, if that is -, to out, and prints the result. A
+// partial backup is an error, and goes beside o.File, which may hold a complete one.
+func (o Save) deliverSet(
+	m backupset.Manifest, copyTo func(io.Writer, backupset.Machine) error, out io.Writer,
+) (err error) {
+	write := func(w io.Writer) error { return backupset.Write(w, m, time.Now(), copyTo) }
+	var failure error
+	if len(m.Lacks) > 0 {
+		failure = exit.Reported(errPartial)
+	}
+	if failure != nil && o.File != "-" {
+		quote.Fprintf(o.Err, "%s was not written, because %v\n", o.File, errPartial)
+		o.File += partialSuffix
+		err = files.CheckOutput(o.File, o.Out, o.Force)
+	}
 	if o.File == "-" {
-		parent, pattern = "", "snapshot-"
-	}
-	dir, err := os.MkdirTemp(parent, pattern)
-	if err != nil {
-		return o.Report(err, 0)
-	}
-	defer os.RemoveAll(dir)
-	c := collector{options: o, dir: dir, results: map[core.GroupID]collected{}}
-	m, err := c.collect(ctx)
-	if err != nil {
-		o.OnMachine = c.failed // a refusal names the machine that needs the rights
-		return o.Report(err, 0)
-	}
-	write := func(w io.Writer) error { return backupset.Write(w, m, time.Now(), c.move) }
-	switch {
-	case o.File == "-":
 		err = write(out)
-	case o.strict && len(m.Lacks) > 0:
-		return o.setAside(m, write)
-	default:
+	} else if err == nil {
 		err = files.Replace(o.File, write)
 	}
-	return o.Print(savedAll{o.File, m.Machines, m.Lacks}, err)
+	return cmp.Or(o.Print(savedAll{o.File, m.Machines, m.Lacks}, err), failure)
 }
 
-// setAside writes a partial backup beside o.File, which may hold a complete one. It prints the
-// result, and always returns an error.
-func (o Save) setAside(m backupset.Manifest, write func(io.Writer) error) error {
-	path := o.File + partialSuffix
-	err := files.CheckOutput(path, o.Out, o.Force)
-	if err == nil {
-		err = files.Replace(path, write)
-	}
-	quote.Fprintf(o.Err, "%s was not written, because %v\n", o.File, errPartial)
-	return cmp.Or(o.Print(savedAll{path, m.Machines, m.Lacks}, err), exit.Reported(errPartial))
-}
-
-// collect saves the default machine, those that its backup lists, and those that have appeared by
-// then. It returns the ones that still exist.
-func (c *collector) collect(ctx context.Context) (backupset.Manifest, error) {
-	first := c.save(ctx, core.DefaultMachine, 0)
-	if first.err != nil {
-		return backupset.Manifest{}, first.err
-	}
-	before, err := directoryOf(c.pathOf(first.Machine))
+// collect saves the machines that the backup of the default machine lists, and those that have
+// appeared by then. It returns the ones that still exist.
+func (c *collector) collect(
+	ctx context.Context, first backupset.Machine,
+) (backupset.Manifest, error) {
+	before, err := directoryOf(c.pathOf(first))
 	now := before
 	isTried := func(g *directory.Group) bool {
 		_, ok := c.results[g.ID]
@@ -135,6 +118,9 @@ func (c *collector) collect(ctx context.Context) (backupset.Manifest, error) {
 				return backupset.Manifest{}, ctx.Err()
 			}
 		}
+		if c.options.AnyAge { // the cluster may have no leader to ask
+			break
+		}
 		err = c.options.WithDirectory(func(to *client.Client) (err error) {
 			now, err = to.Machines(ctx)
 			return err
@@ -143,7 +129,7 @@ func (c *collector) collect(ctx context.Context) (backupset.Manifest, error) {
 	if err != nil {
 		return backupset.Manifest{}, fmt.Errorf("list the machines: %w", err)
 	}
-	return c.manifest(first.Machine, before, now)
+	return c.manifest(first, before, now)
 }
 
 // manifest lists the machines that exist now, and reports those that it leaves out.
@@ -183,31 +169,26 @@ func (c *collector) manifest(
 	return m, nil
 }
 
-// save saves a machine. Unless it is the default one, it must have this history.
+// save saves a machine, which must have this history unless that is zero.
 func (c *collector) save(ctx context.Context, name string, history core.HistoryID) collected {
 	o, m := c.options, backupset.Machine{Name: name, History: history}
-	o.File = c.pathOf(m)
 	if name != core.DefaultMachine {
 		o.Options = o.OfMachine(name)
 	}
-	s, err := o.Open()
+	path := c.pathOf(m)
+	meta, err := o.write(ctx, path)
 	if err != nil {
 		return collected{err: err}
 	}
-	defer s.Close()
-	meta, err := o.write(ctx, s)
-	if err != nil {
-		return collected{err: err}
-	}
-	if name != core.DefaultMachine && meta.History.ID != history {
+	if history != 0 && meta.History.ID != history {
 		return collected{err: errReplaced}
 	}
-	info, err := os.Stat(o.File)
+	info, err := os.Stat(path)
 	if err != nil {
 		return collected{err: err}
 	}
 	m.History, m.Index, m.Bytes = meta.History.ID, meta.Snapshot.Index, info.Size()
-	return collected{Machine: m}
+	return collected{Machine: m, path: path, meta: meta}
 }
 
 func (c *collector) pathOf(m backupset.Machine) string {
@@ -219,7 +200,11 @@ func (c *collector) pathOf(m backupset.Machine) string {
 
 // move copies the backup of a machine to w, and frees its space.
 func (c *collector) move(w io.Writer, m backupset.Machine) error {
-	file, err := os.Open(c.pathOf(m))
+	return move(w, c.pathOf(m))
+}
+
+func move(w io.Writer, path string) error {
+	file, err := os.Open(path)
 	if err != nil {
 		return err
 	}
@@ -236,22 +221,4 @@ func directoryOf(path string) (*directory.Directory, error) {
 	defer file.Close()
 	_, d, err := backupset.ReadDirectory(file, path)
 	return d, err
-}
-
-// warnOfOthers names the machines that a backup of the default machine lists, and does not have.
-func warnOfOthers(w io.Writer, path string) {
-	d, err := directoryOf(path)
-	if err != nil {
-		quote.Fprintf(w, "warning: the file has only one machine, and may list others: %v\n", err)
-		return
-	}
-	var names []string
-	for _, g := range d.Machines() {
-		names = append(names, g.Name)
-	}
-	if len(names) > 0 {
-		quote.Fprintf(w, "warning: the file has only the machine %s, and lacks the other machines (%s); "+
-			"to save all: tidelock cluster snapshot save FILE --all\n", core.DefaultMachine,
-			datadir.Some(names))
-	}
 }

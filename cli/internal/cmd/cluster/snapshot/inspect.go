@@ -40,7 +40,7 @@ func newInspect(env connect.Env) *cli.Command {
 		Name: "inspect", Usage: "verify a backup and print its contents", ArgsUsage: "FILE|URL",
 		Description: "Verifies a whole file and prints its contents. If it is damaged, the command\n" +
 			"prints the offset, and the exit code is 4. It does not connect to the cluster.\n" +
-			"For a file of save --all, it lists the machines. For the URL of scheduled backups, it\n" +
+			"For a file with several machines, it lists them. For the URL of scheduled backups, it\n" +
 			"reads the backup that a restore would begin with.\n\n" +
 			"  tidelock cluster snapshot inspect monday.snap\n" +
 			"  tidelock cluster snapshot inspect monday.snap --output json",

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/files"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/backupset"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/backup"
@@ -35,44 +37,40 @@ type Save struct {
 	Force  bool
 	AnyAge bool // copy Target even if it is behind
 
-	all     bool // save every machine
-	partial bool // with all, leave out the machines that cannot be saved
-	strict  bool // with partial, write such a backup beside File, and fail
+	isOne   bool // save only the machine of Options
+	isSet   bool // write a file of package backupset even for a cluster without named machines
+	partial bool // keep the other machines if one cannot be saved
 }
 
 func newSave(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "save", Usage: "save a backup to a file", ArgsUsage: "FILE",
-		Description: "Saves a copy of the state and the script that includes every acknowledged\n" +
-			"write. This needs a majority, even with --target; only --from copies a single node as\n" +
-			"it is. The node keeps serving. The copy is renamed to FILE once it is written, synced\n" +
-			"and verified. If FILE is -, the copy is verified in a temporary file and then written\n" +
-			"to standard output, which must not be a terminal. --timeout applies to each chunk.\n\n" +
-			"The file has one machine. With --all it is a tar archive of all machines, each\n" +
-			"consistent by itself; if one cannot be saved, no file is written without --partial.\n" +
-			"With --partial alone, the exit code is then 0. With --strict too, it is 1, and the other\n" +
-			"machines go to FILE.partial, so that FILE is always a complete backup.\n\n" +
-			"  tidelock cluster snapshot save monday.tar --all\n" +
-			"  tidelock cluster snapshot save nightly.tar --all --force --partial --strict\n" +
-			"  tidelock cluster snapshot save monday.snap\n" +
-			"  tidelock cluster snapshot save monday.snap --from 3 --force\n" +
-			"  tidelock cluster snapshot save - | ssh backup 'cat > monday.snap'",
+		Description: "Saves the state and the script of every machine, with every acknowledged write.\n" +
+			"This needs a majority, even with --target; only --from copies a single node as it is.\n" +
+			"The nodes keep serving. The copy is renamed to FILE once it is written, synced and\n" +
+			"verified. If FILE is -, the copy is verified in a temporary file and then written to\n" +
+			"standard output, which must not be a terminal. --timeout applies to each chunk.\n\n" +
+			"Several machines make a tar archive, in which each is consistent by itself. If one\n" +
+			"cannot be saved, the command fails, and FILE stays as it was. --on-machine saves only\n" +
+			"one machine.\n\n" +
+			"  tidelock cluster snapshot save monday.tar\n" +
+			"  tidelock cluster snapshot save nightly.tar --force --partial\n" +
+			"  tidelock cluster snapshot save shop.snap --on-machine shop --from 3\n" +
+			"  tidelock cluster snapshot save - | ssh backup 'cat > monday.tar'",
 		Flags: append(connect.MachineFlags(), &cli.Uint64Flag{
 			Name: "from", DefaultText: "the leader", Usage: "`ID` of the node to copy, even if it is behind",
 		}, &cli.BoolFlag{
 			Name: "force", Usage: "replace an existing file", DisableDefaultText: true,
 		}, &cli.BoolFlag{
-			Name: "all", Usage: "save all machines of the cluster", DisableDefaultText: true,
+			Name: "all", DisableDefaultText: true,
+			Usage: "write a tar archive of all machines even if there is only one",
 		}, &cli.BoolFlag{
 			Name: "partial", DisableDefaultText: true,
-			Usage: "with --all, leave out the machines that cannot be saved, and name them",
-		}, &cli.BoolFlag{
-			Name: "strict", DisableDefaultText: true,
-			Usage: "with --partial, write a backup that lacks a machine to FILE.partial, and fail",
-		}),
+			Usage: "if a machine cannot be saved, write the others to FILE.partial before failing",
+		}, &cli.BoolFlag{Name: "strict", Hidden: true}), // it names what --partial always does
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
 			o := Save{Options: common, File: c.Args().First(), Force: c.Bool("force")}
-			if err := o.parseAll(c); err != nil {
+			if err := o.parseMachines(c); err != nil {
 				return err
 			}
 			if o.AnyAge = c.IsSet("from"); o.AnyAge {
@@ -89,28 +87,27 @@ func newSave(env connect.Env) *cli.Command {
 	}
 }
 
-// parseAll reads --all, --partial and --strict. A machine from the environment or a context does
-// not apply.
-func (o *Save) parseAll(c *cli.Context) error {
-	switch o.all, o.partial, o.strict = c.Bool("all"), c.Bool("partial"), c.Bool("strict"); {
-	case o.strict && !o.partial:
-		return exit.Usagef("--strict needs --partial; without both, a backup is complete or fails")
-	case o.strict && o.File == "-":
-		return exit.Usagef("--strict needs a file, because a pipe cannot keep a partial backup " +
-			"apart; without --partial and --strict, a backup is complete or fails")
-	case !o.all && o.partial:
-		return exit.Usagef("--partial needs --all")
-	case !o.all:
-	case c.IsSet("from") || o.Target != "" || program.Said(c, args.OnMachine):
-		return exit.Usagef("--all saves each machine from its leader, so --from, --target and --%s do "+
-			"not apply", args.OnMachine)
-	default:
+// parseMachines reads which machines to save. A context does not choose one, because tidelock
+// context use would then change what a nightly job saves.
+func (o *Save) parseMachines(c *cli.Context) error {
+	o.isSet, o.partial = c.Bool("all"), c.Bool("partial")
+	switch isSaid := program.Said(c, args.OnMachine); {
+	case isSaid && (o.isSet || o.partial):
+		return exit.Usagef("--%s saves one machine, so --all and --partial do not apply", args.OnMachine)
+	case isSaid:
+		o.isOne = true
+	case o.isSet || o.OnMachine == "":
 		o.Options = o.OfCluster()
+	case os.Getenv("RAFT_ON_MACHINE") == "":
+		return exit.Usagef("the context names machine %s; add --all to save the cluster, or --%s %[1]s "+
+			"to save only that machine", o.OnMachine, args.OnMachine)
+	default:
+		o.isOne = true
 	}
 	return nil
 }
 
-// saved is the result in JSON.
+// saved is the result for one machine in JSON.
 type saved struct {
 	File     string     `json:"file"`
 	Node     string     `json:"node"`
@@ -126,20 +123,34 @@ func (o Save) run(ctx context.Context) error {
 			return exit.Usagef("standard output is a terminal, which alters bytes; redirect it, and " +
 				"use docker exec or ssh without -t, docker compose exec with -T")
 		}
-		out := o.Out
-		o.Out = o.Err
-		if o.all {
-			return o.runAll(ctx, out)
-		}
-		return o.Print(o.pipe(ctx, out))
-	}
-	if err := files.CheckOutput(o.File, o.Out, o.Force); err != nil {
+	} else if err := files.CheckOutput(o.File, o.Out, o.Force); err != nil {
 		return err
 	}
-	if o.all {
-		return o.runAll(ctx, nil)
+	parent, pattern, out := filepath.Dir(o.File), filepath.Base(o.File)+".*.tmp", o.Out
+	if o.File == "-" {
+		parent, pattern, o.Out = "", "snapshot-", o.Err
 	}
-	return o.Print(o.save(ctx))
+	dir, err := os.MkdirTemp(parent, pattern)
+	if err != nil {
+		return o.Report(err, 0)
+	}
+	defer os.RemoveAll(dir)
+	c := collector{options: o, dir: dir, results: map[core.GroupID]collected{}}
+	first := c.save(ctx, cmp.Or(o.OnMachine, core.DefaultMachine), 0)
+	var m backupset.Manifest
+	if err = first.err; err == nil && !o.isOne {
+		m, err = c.collect(ctx, first.Machine)
+	}
+	switch {
+	case err != nil:
+		o.OnMachine = cmp.Or(c.failed, o.OnMachine) // a refusal names the machine that needs the rights
+		return o.Report(err, 0)
+	case o.isSet || len(m.Machines)+len(m.Lacks) > 1:
+		return o.deliverSet(m, c.move, out)
+	}
+	at := first.meta.Snapshot
+	return o.Print(saved{o.File, exit.Node(first.meta.Node), at.Index, at.Term, at.Size,
+		fmt.Sprintf("%016x", at.Checksum)}, o.deliver(first.path, out))
 }
 
 // Text implements connect.Result.
@@ -149,50 +160,27 @@ func (r saved) Text(w io.Writer) error {
 	return err
 }
 
-// pipe copies the backup to w once it is complete and verified.
-func (o Save) pipe(ctx context.Context, w io.Writer) (saved, error) {
-	dir, err := os.MkdirTemp("", "snapshot-")
-	if err != nil {
-		return saved{}, err
+// deliver renames the backup of one machine to o.File or, if that is -, copies it to out.
+func (o Save) deliver(path string, out io.Writer) error {
+	if o.File == "-" {
+		return move(out, path)
 	}
-	defer os.RemoveAll(dir)
-	o.File = filepath.Join(dir, "snapshot")
-	result, err := o.save(ctx)
-	if err != nil {
-		return result, err
+	if err := os.Rename(path, o.File); err != nil {
+		return err
 	}
-	result.File = "-"
-	file, err := os.Open(o.File)
-	if err != nil {
-		return result, err
-	}
-	defer file.Close()
-	_, err = io.Copy(w, file)
-	return result, err
+	return vfs.OS().SyncDir(filepath.Dir(o.File))
 }
 
-func (o Save) save(ctx context.Context) (saved, error) {
+// write writes the backup of the machine of o to a file, and syncs and verifies that.
+func (o Save) write(ctx context.Context, path string) (meta backup.Meta, _ error) {
 	s, err := o.Open()
 	if err != nil {
-		return saved{}, err
+		return meta, err
 	}
 	defer s.Close()
-	meta, err := o.write(ctx, s)
-	if err == nil && o.OnMachine == "" {
-		warnOfOthers(o.Err, o.File)
-	}
-	at := meta.Snapshot
-	return saved{o.File, exit.Node(meta.Node), at.Index, at.Term, at.Size,
-		fmt.Sprintf("%016x", at.Checksum)}, err
-}
-
-// write writes the backup to a temporary file, syncs, verifies and renames it. After an error it
-// removes the file.
-func (o Save) write(ctx context.Context, s *connect.Session) (backup.Meta, error) {
-	temporary := o.File + ".tmp"
-	file, err := os.OpenFile(temporary, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return backup.Meta{}, err
+		return meta, err
 	}
 	meter := progress.New(o.Err)
 	defer meter.Clear()
@@ -200,22 +188,17 @@ func (o Save) write(ctx context.Context, s *connect.Session) (backup.Meta, error
 	if err == nil {
 		err = file.Sync()
 	}
-	err = errors.Join(err, file.Close())
-	var meta backup.Meta
-	if err == nil {
-		meta, err = files.VerifyBackup(temporary, meter)
+	if err = errors.Join(err, file.Close()); err == nil {
+		meta, err = files.VerifyBackup(path, meter)
 	}
 	if err == nil && meta.Snapshot.Index < atLeast { // the node was restarted or resynced meanwhile
 		err = fmt.Errorf("%w: node %d fell back to entry %d during the backup, which needs entry %d; "+
 			"try again", client.ErrBackup, meta.Node, meta.Snapshot.Index, atLeast)
 	}
-	if err == nil {
-		err = os.Rename(temporary, o.File)
-	}
 	if err != nil {
-		return meta, errors.Join(err, os.RemoveAll(temporary))
+		err = errors.Join(err, os.Remove(path)) // the other machines may need its space
 	}
-	return meta, vfs.OS().SyncDir(filepath.Dir(o.File))
+	return meta, err
 }
 
 // fetch copies the state of the node into the file. It starts again, with an empty file, if the

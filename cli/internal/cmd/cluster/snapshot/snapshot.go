@@ -14,7 +14,7 @@ func New(env connect.Env) *cli.Command {
 		Name: "snapshot", Usage: "save a backup of a cluster to a file, and inspect it",
 		Description: "Saves the state of a running cluster to a file, and inspects such a file. The\n" +
 			"command tidelock restore starts a new cluster from it.\n\n" +
-			"  tidelock cluster snapshot save --all monday.tar\n" +
+			"  tidelock cluster snapshot save monday.tar\n" +
 			"  tidelock cluster snapshot inspect monday.tar",
 		Subcommands: []*cli.Command{newSave(env), newInspect(env)},
 	}
