@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -164,4 +165,22 @@ func TestNodeWithoutALeaderReportsTheBackupsOfOthers(t *testing.T) {
 		pass(200 * time.Minute)
 		wantError(t, cutOff, "overdue")
 	})
+}
+
+func TestBackupsReachBackAsFarAsTheScheduleSays(t *testing.T) {
+	for every, want := range map[time.Duration][]string{
+		time.Hour: {"02:00 by 2", "03:00 by 2", "04:00 by 2", "05:00 by 2"},
+		15 * time.Minute: {
+			"02:00 by 2", "03:00 by 2", "04:00 by 2", "05:00 by 2", "05:15 by 2", "05:30 by 2",
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := archive.Dir(t.TempDir())
+			schedule := archive.Schedule{Bucket: dir, Every: every, Keep: 2, Reach: 3 * time.Hour}
+			s := archive.NewScheduler(schedule, slog.New(slog.DiscardHandler))
+			go s.Run(t.Context(), node{id: 2, leader: 1})
+			pass(5*time.Hour + 40*time.Minute)
+			wantBackups(t, dir, want...)
+		})
+	}
 }

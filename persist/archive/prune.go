@@ -9,8 +9,12 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// prune deletes those of the backups before a new one that exceed Keep, the lowest indexes first,
-// those that were never completed, and the log that no remaining backup needs.
+// thinnedPeriod is the period of the backups that only Schedule.Reach keeps. With a backup a
+// minute, a week would otherwise have 10,000, of which every restore reads the beginning.
+const thinnedPeriod = time.Hour
+
+// prune deletes those of the backups before a new one that exceed Keep and Reach, the lowest
+// indexes first, those that were never completed, and the log that no remaining backup needs.
 //
 // A backup whose index cannot be read neither counts nor is deleted. Nor is one of another branch:
 // this cluster may be a copy, and that branch the original. What precedes one is kept too.
@@ -32,12 +36,16 @@ func (s *Scheduler) prune(ctx context.Context, older []Backup, newest Backup) er
 	own, conflicting := branchOf(own, newest.point())
 	others = append(others, conflicting...)
 	kept, surplus := append([]Backup{newest}, others...), []Backup(nil)
+	reached := newest.Time // by the kept backups
 	for i, b := range own {
+		isFirst := i == len(own)-1 || s.schedule.Every >= thinnedPeriod ||
+			!own[i+1].Time.Truncate(thinnedPeriod).Equal(b.Time.Truncate(thinnedPeriod))
+		isInReach := isFirst && s.schedule.Reach > 0 && newest.Time.Sub(reached) < s.schedule.Reach
 		isShared := slices.ContainsFunc(others, func(o Backup) bool {
 			return b.point().leadsTo(o.point())
 		})
-		if i < s.schedule.Keep-1 || isShared {
-			kept = append(kept, b)
+		if i < s.schedule.Keep-1 || isShared || isInReach {
+			kept, reached = append(kept, b), b.Time
 		} else {
 			surplus = append(surplus, b)
 		}

@@ -42,6 +42,9 @@ type Schedule struct {
 	Keep   int           // how many backups of this cluster to keep; 0: all
 	URL    string        // the schedule as text, for the command line of a joining node; optional
 
+	// Reach keeps more than Keep backups, so that the oldest has at least this age. Of the additional
+	// ones it keeps one an hour, if Every is shorter. 0: only Keep counts.
+	Reach time.Duration
 	// LogLag makes RunLog archive the log, and is how far the archive may be behind; 0: it does not.
 	LogLag time.Duration
 	// CopyOf is the cluster that this one is a copy of, or zero. A bucket with its backups is refused.

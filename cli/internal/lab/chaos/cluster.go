@@ -137,7 +137,7 @@ func (c *cluster) flags(p testcluster.Place, how string, others []testcluster.Pl
 	}
 	return append(flags, "--snapshot-entries", "200", // these clients write less
 		"--election", "1s", // or a busy computer causes elections that the truth does not know
-		"--backup", fmt.Sprintf("file://%s?every=%v&keep=all", c.backups(), backupEvery))
+		"--backup", fmt.Sprintf("file://%s?every=%v&keep=all&log=off", c.backups(), backupEvery))
 }
 
 // backups returns the directory for the scheduled backups of the present history.

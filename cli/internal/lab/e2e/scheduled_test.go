@@ -59,7 +59,7 @@ func TestScheduledBackupsInS3(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "key")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	t.Setenv("AWS_SESSION_TOKEN", "")
-	query := "?every=1s&keep=2&region=north&endpoint=" + server.URL
+	query := "?every=1s&keep=2&log=off&region=north&endpoint=" + server.URL
 	url := "s3://backups/shop" + query
 
 	c := programs.Cluster(t, 3, "--backup", url)

@@ -26,6 +26,7 @@ import (
 const (
 	defaultEvery    = "1h"
 	defaultKeep     = "30"
+	defaultReach    = 7 * 24 * time.Hour
 	defaultEndpoint = "https://s3.amazonaws.com"
 	defaultLogLag   = 10 * time.Second
 	maxURLBytes     = 2048
@@ -57,6 +58,9 @@ func Parse(text string, getenv func(string) string) (s archive.Schedule, file st
 		if s.Keep, err = strconv.Atoi(keep); err != nil || s.Keep < 1 {
 			return s, "", fmt.Errorf("keep must be a positive number or all, got %q", keep)
 		}
+	}
+	if !query.Has("keep") {
+		s.Reach = defaultReach
 	}
 	if s.LogLag, err = parseLog(query.Get("log")); err != nil {
 		return s, "", err
@@ -117,9 +121,9 @@ func parseEvery(text string) (time.Duration, error) {
 // parseLog returns archive.Schedule.LogLag.
 func parseLog(text string) (time.Duration, error) {
 	switch text {
-	case "", "off", "false":
+	case "off", "false":
 		return 0, nil
-	case "on", "true":
+	case "", "on", "true":
 		return defaultLogLag, nil
 	}
 	lag, err := time.ParseDuration(text)

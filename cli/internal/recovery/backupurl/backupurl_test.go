@@ -54,3 +54,18 @@ func TestParse(t *testing.T) {
 		t.Errorf("without credentials: got %v", err)
 	}
 }
+
+func TestDefaultsArchiveTheLogAndReachBackAWeek(t *testing.T) {
+	for query, want := range map[string]string{
+		"":          "log 10s, keep 30, reach 168h0m0s",
+		"?every=1m": "log 10s, keep 30, reach 168h0m0s",
+		"?log=off":  "log 0s, keep 30, reach 168h0m0s",
+		"?keep=30":  "log 10s, keep 30, reach 0s",
+	} {
+		s, _, err := Parse("file:///a"+query, nil)
+		got := fmt.Sprintf("log %v, keep %d, reach %v", s.LogLag, s.Keep, s.Reach)
+		if err != nil || got != want {
+			t.Errorf("%q: got %s, %v, want %s", query, got, err, want)
+		}
+	}
+}

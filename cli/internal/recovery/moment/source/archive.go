@@ -107,8 +107,8 @@ func (r Request) archivedSpans(
 		return nil, moment.Unreplayable(r.Moment, c.Unreachable, spans)
 	}
 	if r.AsStored && !c.HasLog {
-		return nil, exit.Usagef("%s has backups, but no archived log; that needs log=on in the URL of "+
-			"--backup", a.Bucket)
+		return nil, exit.Usagef("%s has backups, but no archived log; the nodes write one unless the "+
+			"URL of --backup has log=off", a.Bucket)
 	}
 	if (r.AsStored || r.NeedsEntries) && c.Unreachable != nil {
 		warn("warning: the newest entries are left out: %v", c.Unreachable)
