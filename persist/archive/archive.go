@@ -57,6 +57,8 @@ type Backup struct {
 	Verified bool
 	Index    core.Index // of its state; zero: the file was not read, as in List, or is unreadable
 	LogTime  int64      // core.Entry.Time at Index
+
+	isCold bool // reading its index has failed with ErrCold
 }
 
 // newBackup returns the description of a backup that a node begins now.

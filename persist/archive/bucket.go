@@ -11,6 +11,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
+// ErrCold is returned by Bucket.Get for a file that its store has moved to cold storage.
+var ErrCold = errors.New("the file is in cold storage")
+
 // Bucket stores files by name. Names have no slashes. Several nodes may use a bucket at the same
 // time, but they never write the same name.
 type Bucket interface {

@@ -22,9 +22,11 @@ type Coverage struct {
 	// Unreachable says why archived entries after the newest span cannot be restored; nil: there
 	// are none.
 	Unreachable error
-	// Damage has an error for each backup that cannot be read, and for each incomplete piece of the
-	// log. The newest piece is incomplete if its writer has crashed.
+	// Damage has an error for each backup that cannot be read and is not in Cold, and for each
+	// incomplete piece of the log. The newest piece is incomplete if its writer has crashed.
 	Damage []error
+	// Cold are the backups in cold storage, the latest first. They have no spans.
+	Cold []Backup
 }
 
 // Span is a backup and the archived entries that follow it without a gap. It is for one goroutine.
@@ -84,7 +86,11 @@ func ReadCoverage(ctx context.Context, bucket Bucket, name string) (c Coverage, 
 	c.Ahead = countAhead(c.Spans, chains)
 	c.Unreachable = unreachable(c.Spans[0], list, chains, incomplete)
 	for _, b := range damaged {
-		c.Damage = append(c.Damage, unreadable[b.Name])
+		if b.isCold {
+			c.Cold = append(c.Cold, b)
+		} else {
+			c.Damage = append(c.Damage, unreadable[b.Name])
+		}
 		if b.Time.UnixNano() > c.Spans[0].LastTime { // it may have later writes
 			c.Unreachable = cmp.Or(c.Unreachable, unreadable[b.Name])
 		}

@@ -143,6 +143,12 @@ func ReadDirectory(ctx context.Context, bucket Bucket, history core.HistoryID) (
 	return data, nil
 }
 
+// DirectoryIndex returns the index of the list that ReadDirectory reads, or zero.
+func DirectoryIndex(ctx context.Context, b Bucket, history core.HistoryID) (core.Index, error) {
+	_, newest, err := findLists(ctx, folderAt(b, directoryFolder), history.String())
+	return newest.index, err
+}
+
 // readSmall returns up to maxDirectoryBytes of a file.
 func readSmall(ctx context.Context, bucket Bucket, name string) (data []byte, _ error) {
 	file, err := bucket.Get(ctx, name)

@@ -370,3 +370,25 @@ func TestLogOfAnUnreadableBackupIsKept(t *testing.T) {
 		c.wantWhole(2)
 	})
 }
+
+func TestColdBackupsCountAndArePrunedWithTheirLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newStore()
+		c := newCluster(t, hourly(b, 3), nil)
+		c.work(160, time.Minute)
+		c.stop()
+		names, first := b.named(archive.Extension), b.named(".log")[0]
+		b.cold = map[string]bool{names[0]: true, names[1]: true}
+		c = newCluster(t, hourly(b, 3), c.log())
+		c.work(40, time.Minute)
+		c.stop()
+		if got := b.named(archive.Extension); len(got) != 3 || got[0] != names[1] {
+			t.Errorf("got %v, want three backups from %s on", got, names[1])
+		}
+		if slices.Contains(b.named(".log"), first) {
+			t.Errorf("%s is left", first)
+		}
+		b.cold = nil
+		c.wantWhole(3)
+	})
+}

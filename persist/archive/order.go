@@ -100,14 +100,15 @@ func byIndex(list []Backup) []Backup {
 	return list
 }
 
-// readIndexes sets Index and LogTime of the verified backups in list that have no index. It returns
-// the errors by name. After ErrNoAnswer, it may leave some backups unread.
+// readIndexes sets Index and LogTime of the verified backups in list that have no index, and are
+// not known to be cold. It returns the errors by name. After ErrNoAnswer, it may leave some unread.
 func readIndexes(ctx context.Context, bucket Bucket, list []Backup) map[string]error {
 	errs := make([]error, len(list))
 	_ = inParallel(len(list), func(i int) error { // errs has its error
-		if b := &list[i]; b.Verified && b.Index == 0 {
+		if b := &list[i]; b.Verified && b.Index == 0 && !b.isCold {
 			meta, err := readMeta(ctx, bucket, b.Name)
 			b.Index, b.LogTime, errs[i] = meta.Snapshot.Index, meta.Snapshot.Time, err
+			b.isCold = errors.Is(err, ErrCold)
 		}
 		if errors.Is(errs[i], ErrNoAnswer) {
 			return errs[i]

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -16,8 +17,9 @@ const thinnedPeriod = time.Hour
 // prune deletes those of the backups before a new one that exceed Keep and Reach, the lowest
 // indexes first, those that were never completed, and the log that no remaining backup needs.
 //
-// A backup whose index cannot be read neither counts nor is deleted. Nor is one of another branch:
-// this cluster may be a copy, and that branch the original. What precedes one is kept too.
+// A backup in cold storage takes its place by the time in its name. Any other whose index cannot be
+// read neither counts nor is deleted. Nor is one of another branch: this cluster may be a copy, and
+// that branch the original. What precedes one is kept too, and so is every cold one then.
 func (s *Scheduler) prune(ctx context.Context, older []Backup, newest Backup) error {
 	if s.schedule.Keep == 0 {
 		return nil
@@ -35,21 +37,7 @@ func (s *Scheduler) prune(ctx context.Context, older []Backup, newest Backup) er
 	}
 	own, conflicting := branchOf(own, newest.point())
 	others = append(others, conflicting...)
-	kept, surplus := append([]Backup{newest}, others...), []Backup(nil)
-	reached := newest.Time // by the kept backups
-	for i, b := range own {
-		isFirst := i == len(own)-1 || s.schedule.Every >= thinnedPeriod ||
-			!own[i+1].Time.Truncate(thinnedPeriod).Equal(b.Time.Truncate(thinnedPeriod))
-		isInReach := isFirst && s.schedule.Reach > 0 && newest.Time.Sub(reached) < s.schedule.Reach
-		isShared := slices.ContainsFunc(others, func(o Backup) bool {
-			return b.point().leadsTo(o.point())
-		})
-		if i < s.schedule.Keep-1 || isShared || isInReach {
-			kept, reached = append(kept, b), b.Time
-		} else {
-			surplus = append(surplus, b)
-		}
-	}
+	kept, surplus := s.divide(newest, withCold(own, older), others)
 	for _, b := range older {
 		if !b.Verified && time.Since(b.Time) > s.saveTime()+maxSkew {
 			surplus = append(surplus, b)
@@ -60,12 +48,52 @@ func (s *Scheduler) prune(ctx context.Context, older []Backup, newest Backup) er
 			return err
 		}
 	}
-	verified := slices.DeleteFunc(slices.Clone(older), func(b Backup) bool { return !b.Verified })
-	recent := verified[:min(len(verified), s.schedule.Keep-1)]
-	if slices.ContainsFunc(recent, func(b Backup) bool { return b.Index == 0 }) {
-		return nil // it may become readable again, and then needs its log
+	counted := 0
+	for _, b := range older {
+		if !b.Verified {
+			continue
+		}
+		isWanted := counted < s.schedule.Keep-1 || newest.Time.Sub(b.Time) < s.schedule.Reach
+		if counted++; isWanted && b.Index == 0 && !b.isCold {
+			return nil // it may become readable again, and then needs its log
+		}
 	}
 	return s.pruneLog(ctx, newest, kept)
+}
+
+// withCold inserts each cold backup of a listing into a branch, after the last that was begun later.
+func withCold(branch, list []Backup) []Backup {
+	for _, b := range list {
+		if b.isCold {
+			i := len(branch)
+			for i > 0 && branch[i-1].Time.Before(b.Time) {
+				i--
+			}
+			branch = slices.Insert(branch, i, b)
+		}
+	}
+	return branch
+}
+
+// divide returns the backups that stay, and those that go. own is the branch before the newest
+// backup, the last first, and others are on other branches.
+func (s *Scheduler) divide(newest Backup, own, others []Backup) (kept, surplus []Backup) {
+	kept = append([]Backup{newest}, others...)
+	reached := newest.Time // by the kept backups
+	for i, b := range own {
+		isFirst := i == len(own)-1 || s.schedule.Every >= thinnedPeriod ||
+			!own[i+1].Time.Truncate(thinnedPeriod).Equal(b.Time.Truncate(thinnedPeriod))
+		isInReach := isFirst && s.schedule.Reach > 0 && newest.Time.Sub(reached) < s.schedule.Reach
+		isShared := slices.ContainsFunc(others, func(o Backup) bool {
+			return b.isCold || b.point().leadsTo(o.point())
+		})
+		if i < s.schedule.Keep-1 || isShared || isInReach {
+			kept, reached = append(kept, b), b.Time
+		} else {
+			surplus = append(surplus, b)
+		}
+	}
+	return kept, surplus
 }
 
 // pruneLog deletes the pieces of each run that precede all kept backups from its origin on.
@@ -74,16 +102,22 @@ func (s *Scheduler) pruneLog(ctx context.Context, newest Backup, kept []Backup) 
 	if err := history.UnmarshalText([]byte(newest.History)); err != nil {
 		return err
 	}
+	var cold []point // stand for the unknown entries of cold backups, and are no later than those
+	for _, b := range kept {
+		if b.isCold {
+			cold = append(cold, point{math.MaxUint64, b.Time.Add(-maxSkew).UnixNano()})
+		}
+	}
 	runs, err := listRuns(ctx, s.schedule.Bucket, history)
 	for i := 0; err == nil && i < len(runs); i++ {
 		var bases []point
 		for _, b := range kept {
-			if runs[i].origin.leadsTo(b.point()) && b.LogTime <= newest.LogTime {
+			if !b.isCold && runs[i].origin.leadsTo(b.point()) && b.LogTime <= newest.LogTime {
 				bases = append(bases, b.point())
 			}
 		}
 		if len(bases) > 0 {
-			err = s.pruneRun(ctx, runs[i], bases, i == 0 && s.schedule.LogLag != 0)
+			err = s.pruneRun(ctx, runs[i], append(bases, cold...), i == 0 && s.schedule.LogLag != 0)
 		}
 	}
 	return err

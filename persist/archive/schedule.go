@@ -103,6 +103,7 @@ type Scheduler struct {
 // listing caches what a Scheduler knows of the backups in its last listing.
 type listing struct {
 	points  map[string]point // for the files read so far
+	cold    map[string]bool  // files that were found in cold storage
 	early   map[string]bool  // files that were ever seen with a time in the future
 	foreign map[string]bool  // files that appeared later than applied, and conflict with it
 	applied point            // of the replica; zero: unknown
@@ -313,7 +314,8 @@ func (s *Scheduler) list(ctx context.Context, history string) ([]Backup, error) 
 			continue
 		}
 		p := s.points[b.Name]
-		if b.Index, b.LogTime = p.index, p.time; b.Index == 0 && unread < maxIndexReads {
+		b.Index, b.LogTime, b.isCold = p.index, p.time, s.cold[b.Name]
+		if b.Index == 0 && !b.isCold && unread < maxIndexReads {
 			unread, end = unread+1, i+1
 		}
 	}
@@ -323,12 +325,12 @@ func (s *Scheduler) list(ctx context.Context, history string) ([]Backup, error) 
 }
 
 // readIndexes reads the missing indexes of list[:end], and remembers those of the whole list. A
-// file that cannot be read is tried again at the next listing.
+// file that cannot be read is tried again at the next listing, unless it is cold.
 func (s *Scheduler) readIndexes(ctx context.Context, list []Backup, end int) {
 	readIndexes(ctx, s.bucket(), list[:end])
-	s.points = make(map[string]point, len(list))
+	s.points, s.cold = make(map[string]point, len(list)), make(map[string]bool, len(list))
 	for _, b := range list {
-		s.points[b.Name] = b.point()
+		s.points[b.Name], s.cold[b.Name] = b.point(), b.isCold
 	}
 }
 

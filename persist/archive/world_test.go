@@ -25,6 +25,7 @@ type store struct {
 	puts, lists atomic.Int64
 	gets        atomic.Int64
 	isDown      atomic.Bool
+	cold        map[string]bool // by name
 }
 
 func newStore() *store { return &store{files: map[string]string{}} }
@@ -47,6 +48,9 @@ func (s *store) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	s.gets.Add(1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.cold[name] {
+		return nil, archive.ErrCold
+	}
 	if data, ok := s.files[name]; ok && !s.isDown.Load() {
 		return io.NopCloser(strings.NewReader(data)), nil
 	}

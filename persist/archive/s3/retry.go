@@ -178,12 +178,14 @@ type final struct{ error }
 // Unwrap returns the failure.
 func (f final) Unwrap() error { return f.error }
 
-// Is tells a missing file and a refusal from a store that cannot be used at all.
+// Is tells a missing file, a cold one and a refusal from a store that cannot be used at all.
 func (f final) Is(target error) bool {
 	answer, isAnswer := errors.AsType[minio.ErrorResponse](f.error)
 	switch {
 	case answer.Code == minio.NoSuchKey:
 		return target == fs.ErrNotExist
+	case answer.Code == minio.InvalidObjectState:
+		return target == archive.ErrCold
 	case answer.StatusCode == http.StatusForbidden:
 		return target == fs.ErrPermission
 	case errors.Is(f.error, errChanged):

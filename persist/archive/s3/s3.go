@@ -3,7 +3,7 @@
 //
 // It repeats a request that is cut, gets no answer or is throttled, tells archive.NoteRetry of
 // that, and in the end returns archive.ErrNoAnswer. The error for a missing file is fs.ErrNotExist,
-// and that for a refusal fs.ErrPermission.
+// that for one in cold storage archive.ErrCold, and that for a refusal fs.ErrPermission.
 //
 // Read next: retry.go.
 package s3

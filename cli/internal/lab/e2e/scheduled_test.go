@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -131,6 +132,61 @@ func TestRestoreTellsTheStoreFromDamage(t *testing.T) {
 	restored.Client(t, "get", "colour").Want(t, exit.OK, "teal")
 	isDenied.Store(true)
 	restoreURL(t, url, exit.Failed, "; repeat the command when it can be read")
+}
+
+// TestColdBackupsDoNotStopARestore has all files up to some time in cold storage: at first the list
+// of machines and some backups, and then also the whole history of the original cluster.
+func TestColdBackupsDoNotStopARestore(t *testing.T) {
+	backend := s3mem.New()
+	if err := backend.CreateBucket("backups"); err != nil {
+		t.Fatal(err)
+	}
+	var isCold sync.Map // by path
+	store := gofakes3.New(backend).Server()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut && !strings.HasSuffix(r.URL.Path, ".log") {
+			isCold.Store(r.URL.Path, false)
+		}
+		if cold, _ := isCold.Load(r.URL.Path); cold == true && r.Method == http.MethodGet {
+			http.Error(w, "<Error><Code>InvalidObjectState</Code></Error>", http.StatusForbidden)
+			return
+		}
+		store.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	t.Setenv("AWS_ACCESS_KEY_ID", "key")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	url := "s3://backups?every=1s&log=1s&region=north&endpoint=" + server.URL
+	// age stores a word, and makes the files cold that have it first. It stops the node.
+	age := func(c *Cluster, word string) {
+		c.Client(t, "put", "k", word, "--on-machine", "shop").Want(t, exit.OK, "OK")
+		saves := func() int { return strings.Count(c.Node(1).Output(), "/machines/shop/") }
+		n := saves()
+		Eventually(t, "backups of shop", func() bool { return saves() >= n+2 })
+		var older []any
+		for path := range isCold.Range {
+			older = append(older, path)
+		}
+		n = saves()
+		Eventually(t, "later backups of shop", func() bool { return saves() >= n+2 })
+		awaitBackup(t, c)
+		for _, path := range older {
+			isCold.Store(path, true)
+		}
+	}
+	c := programs.Cluster(t, 1, "--backup", url)
+	c.Client(t, "machine", "create", "shop", "--script", "kv").Want(t, exit.OK, "OK")
+	for _, word := range []string{"first", "second"} {
+		age(c, word)
+		c = programs.newCluster(t, 1)
+		n := c.Node(1)
+		n.args = append(n.flags(), "--cluster", word, "--backup", url)
+		words := append([]string{"restore", url}, n.args...)
+		check(t, programs.Start(t, c.Dir, "tidelock", words...), exit.OK, "(shop) are not restored yet")
+		n.Restart(t)
+		c.Client(t, "machine", "restore", "--all", url).Want(t, exit.OK, "OK restored=1")
+		c.Client(t, "get", "k", "--on-machine", "shop").Want(t, exit.OK, word)
+	}
 }
 
 // TestScheduledBackupsInADirectory also starts an empty cluster of the same name, whose backups

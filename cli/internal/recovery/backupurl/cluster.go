@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -59,6 +60,11 @@ func ClusterOf(
 ) (c Cluster, _ error) {
 	c.Meta, c.Machines = meta, d.Machines()
 	later, err := readList(ctx, bucket, meta.History.ID)
+	if errors.Is(err, archive.ErrCold) { // the machines have not changed for long
+		if at, _ := archive.DirectoryIndex(ctx, bucket, meta.History.ID); at != 0 && at <= d.Index {
+			return c, nil
+		}
+	}
 	c.Doubt = err
 	if err == nil && later.Index > d.Index {
 		c.Dropped = slices.DeleteFunc(c.Machines, func(g *directory.Group) bool {

@@ -44,7 +44,7 @@ type Located struct {
 // Locate returns the backup that a URL names, or else the newest of the history that descends from
 // all others there, or has followed them. It does not choose between clusters that ran at the same
 // time, or between strangers: the newer one may have been started empty by mistake. Nor does it
-// pass over an unreadable file, which may be the newest.
+// pass over an unreadable file that may be the newest.
 func Locate(ctx context.Context, url string, w Want) (l Located, err error) {
 	if l.Schedule, l.Name, err = Parse(url, os.Getenv); err != nil {
 		return l, exit.Usagef("%w", err)
@@ -122,15 +122,18 @@ func readTips(
 		list = slices.DeleteFunc(list, func(b archive.Backup) bool { return !isOf(b.Name, history) })
 		maps.DeleteFunc(unreadable, func(name string, _ error) bool { return !isOf(name, history) })
 	}
+	if err := forgetOlder(ctx, bucket, list, unreadable); err != nil {
+		return nil, err
+	}
 	switch {
 	case len(unreadable) > 0:
 		err := unreadable[slices.Max(slices.Collect(maps.Keys(unreadable)))]
 		if len(list) == 0 {
 			return nil, err
 		}
-		return nil, fmt.Errorf("%w\nunreadable backups, which may be newer: %d; add a file to the URL, "+
-			"and --at latest for an archived log. The newest that can be read:\n  %s", err,
-			len(unreadable), choices(list))
+		return nil, fmt.Errorf("%w\nunreadable backups, which may be newer: %d; to do without them, "+
+			"restore from a file in %s, with --at latest for an archived log. The newest that can be "+
+			"read:\n  %s", err, len(unreadable), bucket, choices(list))
 	case len(list) == 0 && others > 0:
 		return nil, fmt.Errorf("%s %w of history %v, only of other clusters or machines, or from "+
 			"before or after a restore", bucket, ErrNoBackup, history)
@@ -139,6 +142,43 @@ func readTips(
 			ErrNoBackup)
 	}
 	return list, nil
+}
+
+// forgetOlder deletes the errors of the unreadable backups that a tip has replaced: those of its
+// history that were begun before it, and those that were begun before its history. The second does
+// not hold for a cluster that continues none, which may have been started empty by mistake.
+func forgetOlder(
+	ctx context.Context, bucket archive.Bucket, tips []archive.Backup, unreadable map[string]error,
+) error {
+	if len(unreadable) == 0 {
+		return nil
+	}
+	list, err := archive.List(ctx, bucket)
+	if err != nil {
+		return err
+	}
+	for _, tip := range tips {
+		if time.Until(tip.Time) > maxAhead { // its name says nothing
+			continue
+		}
+		meta, err := ReadMeta(ctx, bucket, tip.Name)
+		if err != nil {
+			return err
+		}
+		began := tip.Time
+		for _, b := range list {
+			if b.History == tip.History {
+				began = b.Time
+			}
+		}
+		isSuccessor := meta.History.After != 0 || meta.Name != ""
+		for _, b := range list {
+			if b.History == tip.History && b.Time.Before(tip.Time) || isSuccessor && b.Time.Before(began) {
+				delete(unreadable, b.Name)
+			}
+		}
+	}
+	return nil
 }
 
 // chooseHistory returns the tips of one of several histories.

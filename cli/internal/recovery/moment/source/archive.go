@@ -116,6 +116,9 @@ func (r Request) archivedSpans(
 	if r.NeedsEntries && c.Ahead > 0 {
 		return r.withoutAhead(spans, c.Spans[c.Ahead], warn), nil
 	}
+	if err := r.checkCold(a.Bucket, c); err != nil {
+		return nil, err
+	}
 	newest, at := &spans[0], r.At.UnixNano()
 	if r.At.IsZero() || at <= newest.Until || !c.HasLog || c.Unreachable != nil || c.Damage != nil {
 		return spans, nil
@@ -133,6 +136,20 @@ func (r Request) archivedSpans(
 	warn("warning: %s; this one is taken to have been idle", ends)
 	newest.Until = at
 	return spans, nil
+}
+
+// checkCold names the backup that a time needs, if that is in cold storage.
+func (r Request) checkCold(bucket archive.Bucket, c archive.Coverage) error {
+	if r.At.IsZero() || r.At.UnixNano() >= c.Spans[len(c.Spans)-1].Backup.LogTime {
+		return nil
+	}
+	for _, b := range c.Cold {
+		if b.Time.Before(r.At) {
+			return exit.Usagef("%v needs %s/%s, but %w; have the store bring it back, and repeat the "+
+				"command", r.Moment, bucket, b.Name, archive.ErrCold)
+		}
+	}
+	return nil
 }
 
 // withoutAhead removes the backups after the span that has the end of the log. It warns of them,
