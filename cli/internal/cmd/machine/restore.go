@@ -42,8 +42,8 @@ func newRestore(env connect.Env) *cli.Command {
 		ArgsUsage: "NAME [FILE]",
 		Description: "Creates a machine with the script and the state of a backup, in a running\n" +
 			"cluster. The name must be unused; the backup may come from any Lua machine. FILE may\n" +
-			"be - for standard input, or the URL of scheduled backups. Of a source with several\n" +
-			"machines, it takes that of --of, else the one called NAME, else default.\n\n" +
+			"be - for standard input, or the URL of scheduled backups. Of scheduled backups, and\n" +
+			"of any source with several machines, it takes that of --of, else the one called NAME.\n\n" +
 			"With --at or --before, it gets the state that the machine had then, which this\n" +
 			"command replays in its own memory. Without FILE, it reads the log that the nodes retain\n" +
 			"(--history of the nodes). FILE may then be the URL of an archived log, or the data\n" +
@@ -56,7 +56,7 @@ func newRestore(env connect.Env) *cli.Command {
 			"  tidelock machine restore shop-copy shop.snap\n" +
 			"  tidelock machine restore tenant-1 tenant-1.snap --like tenant-template\n" +
 			"  tidelock machine restore shop s3://bucket/prefix\n" +
-			"  tidelock machine restore earlier --before 1207\n" +
+			"  tidelock machine restore earlier --of default --before 1207\n" +
 			"  tidelock machine restore shop-noon --of shop --at 2030-01-31T12:00:00Z\n" +
 			"  tidelock machine restore --all monday.tar\n" +
 			"  tidelock machine restore --all s3://bucket/prefix",
@@ -147,7 +147,7 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		}
 		defer file.Close()
 		meta := file.Meta
-		describe(o.Err, choice, file)
+		describe(o.Err, file)
 		m := client.RestoredMachine{
 			Name: asked.Name, Like: asked.Like, Replicas: asked.Replicas, Ancestors: listed.Ancestors,
 			ResetTime: c.Bool("reset-time"),
@@ -206,13 +206,9 @@ func surveyFor(
 }
 
 // describe says which machine of the source is restored.
-func describe(w io.Writer, c resolve.Choice, b *resolve.Backup) {
+func describe(w io.Writer, b *resolve.Backup) {
 	if b.Replayed != nil && b.Replayed.Proof != 0 {
 		fmt.Fprintf(w, "the replay has the cluster's digest at entry %d\n", b.Replayed.Proof)
-	}
-	if c.Of == "" && b.Meta.Name == "" {
-		quote.Fprintf(w, "the source has no machine %[1]s, so %[1]s gets the data of %[2]s; --of names "+
-			"another machine\n", c.Name, core.DefaultMachine)
 	}
 	quote.Fprintf(w, "the backup is of machine %s\n", cmp.Or(b.Meta.Name, core.DefaultMachine))
 }

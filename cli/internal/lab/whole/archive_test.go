@@ -31,7 +31,8 @@ func TestArchivedLogSurvivesAnOutageAndTheLossOfAllDisks(t *testing.T) {
 		f.Check(os.Rename(dir+".away", dir))
 		f.Pass(3 * time.Second)
 
-		o.says("123", "machine restore then "+url+" --at "+at, "has the cluster's digest at entry")
+		o.says("123", "machine restore then "+url+" --of default --at "+at,
+			"has the cluster's digest at entry")
 		o.says("123", "get k --on-machine then", "early")
 		idle := fmt.Sprint("machine restore idle ", url, " --of shop --at ", at)
 		o.says("123", idle, "were not archived; add --assume-idle")

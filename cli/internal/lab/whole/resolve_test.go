@@ -133,9 +133,30 @@ func TestNameSelectsTheMachineOfABackup(t *testing.T) {
 		l.Check(os.CopyFS(lacking, os.DirFS(l.dir)))
 		l.o.says("1", "machine drop new --confirm new", "OK")
 		l.o.says("1", "machine restore new file://"+lacking, "machines/new has no usable backup")
-		l.o.says("1", "machine restore other "+l.url, "no machine other, so other gets the data of")
+		for _, words := range []string{l.url, file, l.url + " --at latest", "--at latest"} {
+			l.o.exits(exit.Usage, "1", "machine restore shpo "+words, "no machine shpo; add --of")
+		}
+		l.o.says("1", "machine restore other DIR/default.snap", "OK")
 		l.o.says("1", "machine restore third DIR/all.tar --of shop", "OK")
 		l.o.says("1", "query get k --on-machine third", "shop-one")
+	})
+}
+
+func TestOnlyMachineNeedsNoNameExceptInScheduledBackups(t *testing.T) {
+	adjust, url := archiving(t, time.Hour)
+	withFleet(t, 1, adjust, func(t *testing.T, f *fleet) {
+		o := operator{f.Cluster}
+		f.put("k", "v")
+		f.Pass(5 * time.Second)
+		o.says("1", "cluster snapshot save DIR/plain", "OK")
+		o.says("1", "cluster snapshot save DIR/all --all", "OK")
+		o.exits(exit.Usage, "1", "machine restore unsaved "+url, "no machine unsaved; add --of")
+		at := " --at " + time.Now().UTC().Format(time.RFC3339Nano)
+		f.Pass(time.Second)
+		for _, words := range []string{"a" + at, "b DIR/plain", "c DIR/all"} {
+			o.exits(exit.OK, "1", "machine restore "+words, "the backup is of machine default")
+		}
+		o.exits(exit.Usage, "1", "machine restore d"+at, "no machine d; add --of")
 	})
 }
 
@@ -238,7 +259,7 @@ func TestNameSelectsTheMachineOfANode(t *testing.T) {
 		l.Host(1).Start()
 		l.Pass(5 * time.Second)
 		from := " --at latest --from " + l.Host(1).API
-		l.o.says("1", "machine restore other"+from, "no machine other, so other gets the data of")
+		l.o.says("1", "machine restore other"+from, "no machine other; add --of")
 		choice := resolve.Choice{Name: "shop"}
 		l.wantChosen(choice, "shop")
 		l.o.says("1", "machine drop shop --confirm shop", "OK")
@@ -247,7 +268,7 @@ func TestNameSelectsTheMachineOfANode(t *testing.T) {
 		l.Check(os.Remove(filepath.Join(stopped, nodedir.DigestsName)))
 		l.o.says("1", "machine restore fourth "+stopped+" --at latest --of shop", "are left out")
 		l.o.says("1", "query get k --on-machine fourth", "shop-one")
-		l.o.says("1", "machine restore third "+stopped+" --at latest", "of=default")
+		l.o.says("1", "machine restore third "+stopped+" --at latest", "add --of")
 	})
 }
 

@@ -25,10 +25,12 @@ import (
 // Choice selects one machine of a source. The first of these rules applies:
 //
 //  1. Of names the machine.
-//  2. The file or the folder of a named machine has only that machine.
+//  2. A file with one machine, or the folder of a named machine, has only that machine.
 //  3. The source has a machine Name.
-//  4. The default machine is taken, unless the source is a file of save --all, or lists a machine
-//     Name whose state it lacks.
+//  4. The source is the log of a cluster, and neither that nor the cluster that gets the state has
+//     a named machine. Only the default one can be meant then.
+//
+// Otherwise the choice is refused.
 type Choice struct {
 	Name string // of the machine that gets the state
 	Of   string // empty: the user has not chosen
@@ -38,7 +40,7 @@ type Choice struct {
 }
 
 // One returns the state of one machine of a source; see Open for the arguments. listed is set only
-// for a file of save --all. A local file is verified first; a stream is verified by its reader.
+// for a file of all machines. A local file is verified first, and a stream by its reader.
 func One(
 	ctx context.Context, s program.Streams, path string, r source.Request, c Choice,
 ) (b *Backup, listed backupset.Machine, err error) {
@@ -60,7 +62,7 @@ func One(
 		}
 	}
 	if err == nil {
-		err = c.check(b, awaited != nil)
+		err = o.check(c, r, b)
 	}
 	if err == nil && awaited != nil {
 		err = o.compare(ctx, r, c.Name, b)
@@ -119,9 +121,8 @@ func fileOf(r source.Request) string {
 	return name
 }
 
-// check refuses a backup of another machine than the one that the user means. isAwaited says
-// that a restored cluster still lacks the machine.
-func (c Choice) check(b *Backup, isAwaited bool) error {
+// check refuses a backup of another machine than the one that the user has chosen.
+func (o opener) check(c Choice, r source.Request, b *Backup) error {
 	got := cmp.Or(b.Meta.Name, core.DefaultMachine)
 	switch {
 	case c.Of != "" && c.Of != got:
@@ -133,16 +134,19 @@ func (c Choice) check(b *Backup, isAwaited bool) error {
 	if err != nil {
 		return err
 	}
-	if d.Find(c.Name, directory.Ready) != nil || d.Awaited(c.Name) != nil {
+	own := cmp.Or(o.Directory, new(directory.Directory))
+	if d.Find(c.Name, directory.Ready) != nil || d.Awaited(c.Name) != nil ||
+		own.Awaited(c.Name) != nil {
 		return exit.Usagef("the source has the data of machine %[1]s, not of machine %[2]s; use a "+
 			"backup of %[2]s, or add --of %[1]s to give %[2]s the data of %[1]s", got, c.Name)
 	}
-	if isAwaited {
-		return exit.Usagef("this cluster waits for the restore of machine %[2]s, but the source has "+
-			"only %[1]s; use a backup of %[2]s, or add --of %[1]s to give %[2]s the data of %[1]s", got,
-			c.Name)
+	isFile := r.IsZero() && !r.IsURL()
+	hasOne := len(d.Machines()) == 0
+	if isFile || hasOne && (r.IsZero() && fileOf(r) != "" || !r.IsURL() && len(own.Machines()) == 0) {
+		return nil
 	}
-	return nil
+	return exit.Usagef("the source has no machine %s; add --of with the machine whose data it is to "+
+		"get, such as --of %s", c.Name, core.DefaultMachine)
 }
 
 // directory returns the machines that a backup lists. The backup can still be read as a whole.
@@ -188,8 +192,8 @@ func (o opener) oneOfSource(ctx context.Context, r source.Request, c Choice) (*B
 	return fetch(ctx, found.Bucket, found.Name)
 }
 
-// oneOfFile opens a machine of a file or of standard input. Only a file of save --all is copied to
-// a temporary file.
+// oneOfFile opens a machine of a file or of standard input. Only a file of all machines is copied
+// to a temporary file.
 func (o opener) oneOfFile(path string, c Choice) (_ *Backup, none backupset.Machine, _ error) {
 	in, err := openInput(o.Streams, path)
 	if err != nil {
@@ -225,7 +229,7 @@ func verified(in input) (*Backup, error) {
 	return newBackup(in, in.name, size)
 }
 
-// member opens a machine of a file of save --all.
+// member opens a machine of a file of all machines.
 func member(file *os.File, name string, c Choice) (_ *Backup, none backupset.Machine, _ error) {
 	set, err := backupset.Read(file, files.Size(file), name)
 	if err != nil {
@@ -234,7 +238,9 @@ func member(file *os.File, name string, c Choice) (_ *Backup, none backupset.Mac
 	cluster, want := clusterIn(set), cmp.Or(c.Of, c.Name)
 	all := append(cluster.Machines, cluster.Default)
 	i := slices.IndexFunc(all, func(m Machine) bool { return m.Name == want })
-	if i < 0 {
+	if len(all) == 1 && c.Of == "" {
+		i = 0
+	} else if i < 0 {
 		return nil, none, exit.Usagef("restore: %s is a backup of a cluster without a machine %s; to "+
 			"restore one under another name, add --of with its name in the backup", name, want)
 	}
