@@ -147,6 +147,9 @@ func readTips(
 // forgetOlder deletes the errors of the unreadable backups that a tip has replaced: those of its
 // history that were begun before it, and those that were begun before its history. The second does
 // not hold for a cluster that continues none, which may have been started empty by mistake.
+//
+// A slow clock gives a new backup an early name. So a file that is not cold, and therefore old, is
+// passed over only beside an archived log, which has its writes too.
 func forgetOlder(
 	ctx context.Context, bucket archive.Bucket, tips []archive.Backup, unreadable map[string]error,
 ) error {
@@ -154,6 +157,10 @@ func forgetOlder(
 		return nil
 	}
 	list, err := archive.List(ctx, bucket)
+	if err != nil {
+		return err
+	}
+	hasLog, err := HasLog(ctx, bucket)
 	if err != nil {
 		return err
 	}
@@ -173,7 +180,9 @@ func forgetOlder(
 		}
 		isSuccessor := meta.History.After != 0 || meta.Name != ""
 		for _, b := range list {
-			if b.History == tip.History && b.Time.Before(tip.Time) || isSuccessor && b.Time.Before(began) {
+			isOlder := b.History == tip.History && b.Time.Before(tip.Time) ||
+				isSuccessor && b.Time.Before(began)
+			if isOlder && (hasLog || errors.Is(unreadable[b.Name], archive.ErrCold)) {
 				delete(unreadable, b.Name)
 			}
 		}
