@@ -48,6 +48,10 @@ type Options struct {
 
 	salvage  bool // for replay: end before the first entry that is damaged
 	isReplay bool
+
+	// isUnverified is moment.Options.MayBeUnverified. --to-end and --salvage imply it, because they
+	// ask for entries that no digest covers.
+	isUnverified bool
 }
 
 const (
@@ -140,6 +144,7 @@ func replayFlags() []cli.Flag {
 			Usage: "replay all entries, even those not known to be committed"},
 		&cli.BoolFlag{Name: "salvage", DisableDefaultText: true,
 			Usage: "replay all entries up to the first damaged one, and print what is missing"},
+		source.UnverifiedFlag(),
 	}
 }
 
@@ -165,6 +170,7 @@ func action(env connect.Env, least, most int, run command) cli.ActionFunc {
 			Args: c.Args().Slice(), save: c.String("save"), toEnd: c.Bool("to-end"),
 			salvage: c.Bool("salvage"), eval: c.String("eval"), isReplay: c.Command.Name == "replay",
 		}
+		o.isUnverified = c.Bool(moment.UnverifiedFlag) || o.toEnd || o.salvage
 		o.Machine.Name, o.suffix = c.String("machine"), connect.HintSuffix(c, common)
 		if local {
 			o.Dir, o.Args = o.Args[0], o.Args[1:]

@@ -53,7 +53,9 @@ func spanOf(spans []moment.Span, base, to core.Index) (newest moment.Span, ok bo
 func (o Options) replaying() moment.Options {
 	options := func(string) map[string]string { return o.Machine.Options }
 	plugin := machineplugin.Choice{Name: o.Machine.Name, Options: options}
-	return moment.Options{Machine: plugin, Warnings: o.Err, MaySwap: true}
+	return moment.Options{
+		Machine: plugin, Warnings: o.Err, MaySwap: true, MayBeUnverified: o.isUnverified,
+	}
 }
 
 // played is the result of replay in JSON.
@@ -85,6 +87,10 @@ func replay(ctx context.Context, o Options, log *source.Log) error {
 	to, last := log.Committed, moment.Last(log.Spans)
 	if o.toEnd || o.salvage {
 		to = last
+	}
+	if o.save != "" && o.To == 0 && to < last {
+		return exit.Usagef("--save: the entries %d to %d may have been acknowledged, but the log does "+
+			"not record them as committed; add --to-end to include them", to+1, last)
 	}
 	span, err := chooseSpan(o, log, cmp.Or(o.To, to))
 	if err != nil {
@@ -168,8 +174,7 @@ func (p *replayed) print(o Options, r played) error {
 
 // warnOfLeftOut counts the entries after the last one that was known to be committed.
 func (o Options) warnOfLeftOut(to, last core.Index) {
-	// A program may compare both streams of a replay that saves nothing.
-	isRead := o.save != "" || program.IsTerminal(o.Err)
+	isRead := program.IsTerminal(o.Err) // a program may compare both streams
 	if skipped := last - to; skipped > 0 && isRead && o.To == 0 && !o.salvage {
 		fmt.Fprintf(o.Err, "warning: entries after %d are left out, since the log does not show that "+
 			"they were committed: %d. They may be acknowledged writes; --to-end includes them\n", to,

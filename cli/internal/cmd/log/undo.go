@@ -30,6 +30,7 @@ type undoOptions struct {
 	connect.Options
 	selection      rerun.Selection
 	confirm, skips bool
+	isUnverified   bool // see moment.Options.MayBeUnverified
 	suffix         string // see connect.HintSuffix
 	source         source.Source
 	again          again
@@ -61,10 +62,11 @@ func newUndo(env connect.Env) *cli.Command {
 				Usage: "leave out the rows that were written since, and restore the others"},
 			&cli.BoolFlag{Name: "force", DisableDefaultText: true,
 				Usage: "undo even if that breaks the invariant of the script"},
+			source.UnverifiedFlag(),
 			&cli.BoolFlag{Name: "confirm", DisableDefaultText: true, Usage: "carry out the plan"}),
 		Action: connect.Action(env, 1, 2, func(c *cli.Context, common connect.Options) (err error) {
 			o := undoOptions{Options: common, confirm: c.Bool("confirm"), skips: c.Bool("skip-changed")}
-			o.suffix = connect.HintSuffix(c, common)
+			o.suffix, o.isUnverified = connect.HintSuffix(c, common), c.Bool(moment.UnverifiedFlag)
 			o.source, o.again = source.OfCluster(common), againOf(c)
 			if c.NArg() == 2 {
 				o.source = source.OfPath(c.Args().First(), common)
@@ -142,7 +144,7 @@ func undo(ctx context.Context, o undoOptions) (err error) {
 	if err := u.checkCluster(ctx); err != nil {
 		return u.withRemedy(err)
 	}
-	options := moment.Options{Meter: u.meter, Warnings: o.Err}
+	options := moment.Options{Meter: u.meter, Warnings: o.Err, MayBeUnverified: o.isUnverified}
 	log, err := u.openLog(ctx, options)
 	if _, isRefused := errors.AsType[*rerun.RefusalError](err); isRefused {
 		u.findRows(ctx)

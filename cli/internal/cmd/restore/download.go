@@ -43,6 +43,10 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 		return node.ExitError(err)
 	}
 	defer saved.Close()
+	// The file of one machine is all that the user has asked for.
+	if err := checkComplete(saved); err != nil && saved.Words != "" && !o.isPartial {
+		return errPartial(err)
+	}
 	o.plugin.Name = cmp.Or(o.plugin.Name, saved.Plugin)
 	if o.isLocation() && r.IsZero() && len(c.Peers) > 0 {
 		quote.Fprintf(o.Err, "restore all nodes from %s\n", saved.Words)

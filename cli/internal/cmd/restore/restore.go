@@ -40,7 +40,8 @@ type Options struct {
 	// ResetTime sets a log time that is ahead back to the time at which the backup was made.
 	ResetTime bool
 
-	plugin machineplugin.Choice // in place of Config.Machine, which has a default
+	plugin    machineplugin.Choice // in place of Config.Machine, which has a default
+	isPartial bool                 // go on although the source lacks machines
 }
 
 // New returns the command.
@@ -66,7 +67,7 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 			Usage: "if the log's clock is ahead, reset it to the time of the backup",
 		}, &cli.BoolFlag{
 			Name: "partial", DisableDefaultText: true,
-			Usage: "beside waiting nodes: go on although the backup lacks machines",
+			Usage: "go on although the backup lacks machines",
 		}, &cli.DurationFlag{
 			Name: "timeout", Value: defaultTimeout,
 			Usage: "beside waiting nodes: `TIME` to wait for the cluster to form, or to serve",
@@ -104,7 +105,7 @@ func action(c *cli.Context, env connect.Env, adjust func(*server.Config)) error 
 		return plan(c, local, plugin)
 	}
 	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}
-	o.ResetTime, o.plugin = c.Bool("reset-time"), plugin
+	o.ResetTime, o.plugin, o.isPartial = c.Bool("reset-time"), plugin, c.Bool("partial")
 	c.Context = backupurl.WithWarnings(c.Context, s.Err)
 	if config.ID == 0 && len(config.Discovery.Names) > 0 {
 		err = runInDataPath(c, env, o)

@@ -41,7 +41,7 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 		return err
 	}
 	defer c.Close()
-	if err := checkComplete(c); err != nil && !r.flags.Bool("partial") {
+	if err := checkComplete(c); err != nil && !r.isPartial {
 		return errPartial(err)
 	}
 	r.plugin.Name = cmp.Or(r.plugin.Name, c.Plugin)
@@ -146,7 +146,7 @@ func (r online) copyNamed(
 		rec.Lacks = append(rec.Lacks, backupset.LackOf(m.Name, err))
 		cause = cmp.Or(cause, err)
 	}
-	if cause == nil || r.flags.Bool("partial") {
+	if cause == nil || r.isPartial {
 		return groups, nil
 	}
 	var names []string

@@ -126,6 +126,7 @@ func compare(ctx context.Context, o replayOptions, src scripting.Source) (r *rep
 
 func compareOnce(ctx context.Context, o replayOptions, src scripting.Source) (*replayed, error) {
 	options := moment.Options{Meter: progress.New(o.Err), Warnings: o.Err, Copies: 2}
+	options.MayBeUnverified = true // a comparison writes nothing
 	defer options.Meter.Clear()
 	request := source.Request{
 		Source: o.source, Moment: moment.Moment{IsLatest: true}, NeedsEntries: true,

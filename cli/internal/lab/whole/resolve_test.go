@@ -266,9 +266,12 @@ func TestNameSelectsTheMachineOfANode(t *testing.T) {
 		l.o.says("1", "machine restore shop "+stopped+" --at latest", "of=shop")
 		l.o.says("1", "query get k --on-machine shop", "shop-two")
 		l.Check(os.Remove(filepath.Join(stopped, nodedir.DigestsName)))
-		l.o.says("1", "machine restore fourth "+stopped+" --at latest --of shop", "are left out")
-		l.o.says("1", "query get k --on-machine fourth", "shop-one")
-		l.o.says("1", "machine restore third "+stopped+" --at latest", "add --of")
+		fourth := "machine restore fourth " + stopped + " --at latest --of shop"
+		l.o.exits(exit.Usage, "1", fourth, "may have been acknowledged")
+		l.o.exits(exit.Usage, "", "log replay "+stopped+" --on-machine shop --save DIR/x", "--to-end")
+		l.o.says("1", fourth+" --unverified", "OK")
+		l.o.says("1", "query get k --on-machine fourth", "shop-two")
+		l.o.says("1", "machine restore third "+stopped+" --at latest --unverified", "add --of")
 	})
 }
 
@@ -432,5 +435,19 @@ func TestRestoreOfAllWithADamagedListIsNotOK(t *testing.T) {
 		l.loseDisks([]core.NodeID{1}, l.url, "OK node=1")
 		l.o.says("1", "machine restore --all "+l.url, "others may have been created after the backup")
 		l.o.says("1", "query get k --on-machine shop", "shop-old")
+	})
+}
+
+func TestOlderDamagedBackupStopsOnlyARestoreWithoutALog(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, hasLog bool) {
+		l.write("old")
+		old := l.newest()
+		l.write("new")
+		l.Check(os.Truncate(filepath.Join(l.dir, old.Name), 10))
+		if hasLog {
+			l.want("latest", "new")
+		} else {
+			l.o.says("", "query get k --at latest --from "+l.url, "which may be newer: 1")
+		}
 	})
 }

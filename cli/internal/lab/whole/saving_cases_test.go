@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/restore"
+	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -18,13 +20,13 @@ import (
 )
 
 // loseDisks restores some nodes from a backup, and checks a part of what tidelock restore says.
-func (f *fleet) loseDisks(ids []core.NodeID, backup, want string) {
+func (f *fleet) loseDisks(ids []core.NodeID, backup, want string, flags ...string) {
 	f.t.Helper()
 	for _, id := range f.Running() {
 		f.Host(id).Kill()
 	}
 	f.missesMachines = true
-	if said := f.Restore(ids, backup); !strings.Contains(said, want) {
+	if said := f.Restore(ids, backup, flags...); !strings.Contains(said, want) {
 		f.t.Errorf("got %s\nwant %q", said, want)
 	}
 	for _, id := range ids {
@@ -76,7 +78,14 @@ func TestBackupSaysWhatItLacks(t *testing.T) {
 		}
 		o.says("12", "cluster snapshot save DIR/all.tar --partial", "machines=4 lacks=1")
 		y.Check(os.Rename(y.Dir+"/all.tar.partial", y.Dir+"/all.tar"))
-		y.loseDisks([]core.NodeID{1, 2, 3}, y.Dir+"/all.tar", "partial, and lacks "+lost)
+		var said strings.Builder
+		s := program.Streams{Out: &said, Err: &said}
+		code := program.Run(t.Context(), s, restore.New(s), []string{"restore", y.Dir + "/all.tar",
+			"--cluster", "second", "--id", "1", "--data", y.Dir + "/second"})
+		if code == exit.OK || !strings.Contains(said.String(), "add --partial") {
+			t.Errorf("got the code %d, %s, want a refusal", code, &said)
+		}
+		y.loseDisks([]core.NodeID{1, 2, 3}, y.Dir+"/all.tar", "partial, and lacks "+lost, "--partial")
 		o.says("123", "machine restore --all DIR/all.tar", "1 of 4 machines were not restored ("+lost)
 		if d := y.Settle(); len(d.Groups) != 3 {
 			t.Errorf("got %s, want three machines", directory.Encode(d))

@@ -200,8 +200,8 @@ func TestDirectoryIsComparedWithTheDigestOfItsNode(t *testing.T) {
 			}
 			_, noFile := os.Stat(file)
 			_, noData := os.Stat(data + "/" + nodedir.IdentityName)
-			if fails := c.want == differs; (noFile != nil) != fails || (noData != nil) != fails ||
-				(code != exit.OK) != fails {
+			if fails := c.want != ""; (noFile != nil) != (c.want == differs) ||
+				(noData != nil) != fails || (code != exit.OK) != fails {
 				t.Errorf("%q: got code %d, %v, %v", c.want, code, noFile, noData)
 			}
 		}

@@ -170,7 +170,7 @@ func TestBackupsNameUnrestoredMachines(t *testing.T) {
 		o.says("123", "cluster snapshot save DIR/all.tar --all", "it would lack b;")
 		o.says("123", "cluster snapshot save DIR/all.tar --partial", "PARTIAL")
 
-		h.restoreDefault(h.Dir+"/all.tar.partial", 1, 2, 3)
+		fleetOf(h.Cluster).loseDisks([]core.NodeID{1, 2, 3}, h.Dir+"/all.tar.partial", "OK", "--partial")
 		h.wantUnrestored("a", "b")
 		if got := h.Directory().Awaited("b"); got.History != old.History {
 			t.Errorf("after a second restore: got %+v, want the history of %+v", got, old)

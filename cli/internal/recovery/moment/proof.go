@@ -17,13 +17,20 @@ import (
 // entries are read.
 const maxPresent = 3
 
-// maxReadAhead bounds the entries that Verify plays with Options.IsRead. The next digest of a
-// running cluster is that of the present, which may be an hour of busy log away.
+// maxReadAhead bounds the entries that Verify plays with Options.MayBeUnverified. The next digest
+// of a running cluster is that of the present, which may be an hour of busy log away.
 const maxReadAhead = 100_000
 
 // ErrDiffers is returned by Replay.Verify and Save for a replay that does not have the digest of
 // its source.
 var ErrDiffers = errors.New("moment: the replay differs from its source")
+
+// ErrUnverified is returned by Replay.Verify and Save for a replay that nothing shows to be right
+// or wrong. It is also exit.ErrUsage.
+var ErrUnverified = errors.New("moment: the replay cannot be verified")
+
+// UnverifiedFlag is the flag that sets Options.MayBeUnverified.
+const UnverifiedFlag = "unverified"
 
 // Digest is the digest that a replica had after an entry.
 type Digest struct {
@@ -116,7 +123,8 @@ func (p *Player) digestOf(kind DigestKind) uint64 {
 
 // Verify returns ErrDiffers unless the replay has the digests of its source: those that it has
 // passed, and the next one from its state on. Whatever writes, or gives a verdict, from a replay
-// calls it first. If there is no such digest, or it cannot be reached, Verify prints a warning.
+// calls it first. It returns ErrUnverified if there is no such digest, if that cannot be reached,
+// or if another version of the machine would explain the difference.
 //
 // It plays the entries up to that digest, so the state may be a later one afterwards. A caller that
 // goes on with that state passes a function that calls Play, and Verify returns its errors. Others
@@ -153,15 +161,27 @@ func (r *Replay) Verify(play func(*core.Entry) error) error {
 			why = r.playToDigest(append([]Span{present}, r.spans...), step)
 		}
 	}
-	if err := cmp.Or(p.failure(), stopped, r.ctx.Err()); err != nil {
+	if err := cmp.Or(p.failure(), stopped, r.ctx.Err(), r.span.outage()); err != nil {
 		return err
 	}
-	if p.differs != nil {
-		r.warn("%v", p.differs)
-	} else if unproven := max(p.last, r.span.Meta.Snapshot.Index); unproven < at && !isKnown {
-		r.warn("the replay of machine %s has reached entry %d, but is unchecked from entry %d on: %v",
-			cmp.Or(r.span.Meta.Name, core.DefaultMachine), at, unproven+1,
+	doubt := p.differs
+	if unproven := max(p.last, r.span.Meta.Snapshot.Index); doubt == nil && unproven < at && !isKnown {
+		doubt = fmt.Errorf("the replay of machine %s has reached entry %d, but is unchecked from entry "+
+			"%d on: %v", cmp.Or(r.span.Meta.Name, core.DefaultMachine), at, unproven+1,
 			cmp.Or(why, errors.New("the machine has no digest")))
+	}
+	return r.accept(doubt)
+}
+
+// accept returns ErrUnverified for a doubt, which may be nil, unless the options allow for that.
+func (r *Replay) accept(doubt error) error {
+	switch {
+	case doubt == nil:
+	case r.options.MayBeUnverified:
+		r.warn("%v", doubt)
+	default:
+		return exit.Mark(exit.Usagef("%v; add --%s to accept the replay as it is", doubt,
+			UnverifiedFlag), ErrUnverified)
 	}
 	return nil
 }
@@ -169,9 +189,8 @@ func (r *Replay) Verify(play func(*core.Entry) error) error {
 // playToDigest plays the entries up to the next digest.
 func (r *Replay) playToDigest(spans []Span, play func(*core.Entry) error) error {
 	last := r.proof.digests[0].Index
-	if ahead := last - r.At.Index; r.options.IsRead && ahead > maxReadAhead {
-		return fmt.Errorf("the next digest is %d entries later, and a read replays at most %d entries",
-			ahead, maxReadAhead)
+	if ahead := last - r.At.Index; r.options.MayBeUnverified && ahead > maxReadAhead {
+		return fmt.Errorf("the next digest is %d entries later, limit %d", ahead, maxReadAhead)
 	}
 	if reach := Reach(spans, r.At.Index); reach < last {
 		return fmt.Errorf("the next digest (a checksum of the state) is at entry %d, and the log "+

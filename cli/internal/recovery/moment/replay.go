@@ -28,8 +28,8 @@ type Options struct {
 	Copies int
 	// MaySwap limits the memory only by what the process cannot exceed, as a rescue needs.
 	MaySwap bool
-	// IsRead says that the state is only read, so that Verify does not replay far beyond it.
-	IsRead bool
+	// MayBeUnverified makes Verify warn in place of ErrUnverified, and not replay far for a digest.
+	MayBeUnverified bool
 }
 
 // ErrNotCovered is returned by Open and Save for a moment that no span has.

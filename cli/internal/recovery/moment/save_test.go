@@ -48,7 +48,7 @@ func TestSaveGivesTheMomentOrTheCoveredRanges(t *testing.T) {
 		{[]Span{span(5, 30, 8), span(0, 30, 0)}, Moment{Before: 20}, 19, ""},
 		{[]Span{span(5, 30, 8), span(0, 30, 8)}, Moment{IsLatest: true}, 0, "(--before 2 to 8)"},
 	} {
-		saved, err := Save(t.Context(), io.Discard, c.spans, c.moment, Options{})
+		saved, err := Save(t.Context(), io.Discard, c.spans, c.moment, unverified)
 		if saved.Meta.Snapshot.Index != c.want || (err == nil) != (c.refusal == "") ||
 			err != nil && !strings.Contains(err.Error(), c.refusal) ||
 			c.moment.IsLatest && err != nil && !errors.Is(err, core.ErrCorrupt) {
@@ -57,10 +57,12 @@ func TestSaveGivesTheMomentOrTheCoveredRanges(t *testing.T) {
 	}
 }
 
+var unverified = Options{MayBeUnverified: true}
+
 // The moment is the state after entry 10. Entry 25 is damaged.
 func TestReplayIsComparedWithTheDigestsAroundItsMoment(t *testing.T) {
 	whole := []Span{span(0, 30, 0)}
-	end, err := Save(t.Context(), io.Discard, whole, Moment{IsLatest: true}, Options{})
+	end, err := Save(t.Context(), io.Discard, whole, Moment{IsLatest: true}, unverified)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +100,11 @@ func TestReplayIsComparedWithTheDigestsAroundItsMoment(t *testing.T) {
 			}
 		}
 		var said strings.Builder
-		o := Options{Warnings: &said}
+		_, err := Save(t.Context(), io.Discard, []Span{s}, Moment{Before: 11}, Options{})
+		if errors.Is(err, ErrUnverified) != (c.want != "" && !c.differs) {
+			t.Errorf("%+v, by default: got %v", c, err)
+		}
+		o := Options{Warnings: &said, MayBeUnverified: true}
 		got, err := Save(t.Context(), io.Discard, []Span{s}, Moment{Before: 11}, o)
 		if err != nil {
 			said.WriteString(err.Error())
@@ -148,12 +154,13 @@ func TestOnlyVerifyFailsForADifference(t *testing.T) {
 	}
 }
 
-func TestReadIsVerifiedOnlyWithANearDigest(t *testing.T) {
+func TestReplayThatMayBeUnverifiedTakesOnlyANearDigest(t *testing.T) {
 	for _, ahead := range []core.Index{maxReadAhead, maxReadAhead + 1} {
 		s := span(0, 10+ahead, 0)
 		s.Digests = []Digest{{Index: s.Last, Sum: 1}}
 		var said strings.Builder
-		r, err := Open(t.Context(), []Span{s}, Moment{Before: 11}, Options{Warnings: &said, IsRead: true})
+		o := Options{Warnings: &said, MayBeUnverified: true}
+		r, err := Open(t.Context(), []Span{s}, Moment{Before: 11}, o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -169,7 +176,7 @@ func TestReadIsVerifiedOnlyWithANearDigest(t *testing.T) {
 
 func TestRebuiltBaseNeedsTheDigestAndAScript(t *testing.T) {
 	s := span(0, 30, 0)
-	end, err := Save(t.Context(), io.Discard, []Span{s}, Moment{IsLatest: true}, Options{})
+	end, err := Save(t.Context(), io.Discard, []Span{s}, Moment{IsLatest: true}, unverified)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,7 +52,8 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 	of.Listing = &source.Listing{Group: g, Cluster: l.cluster}
 	isUnsaved, err := l.isUnsaved(ctx, g)
 	isJustCreated := l.isNew(g) && g.History.After == 0 && g.Epoch == 1
-	var warning string
+	var substitute string // the format of why it gets a state from before the present history
+	var chosen core.Index // the last entry of that state, if nothing can have followed it
 	switch {
 	case err != nil:
 		return Machine{}, err
@@ -62,14 +63,15 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 		if r.Moment, err = l.upTo(ctx, of, g.History.From); err != nil {
 			return Machine{}, err
 		}
-		warning = "warning: the cluster had not restored machine %s yet, so that gets the state that " +
-			"the restore had chosen, of history %v\n"
+		chosen = g.History.From
+		substitute = "the cluster had not restored machine %s yet, so that gets the state that the " +
+			"restore had chosen, of history %v"
 	case g.State == directory.Unrestored:
 		if !r.IsZero() {
 			r.Moment = moment.Moment{IsLatest: true}
 		}
-		warning = "warning: the cluster had not restored machine %s yet, so that gets its newest " +
-			"state of history %v, even if the restore was to an earlier moment\n"
+		substitute = "the cluster had not restored machine %s yet, so that gets its newest state of " +
+			"history %v, even if the restore was to an earlier moment"
 	case isUnsaved:
 		of.Group, of.History = 0, g.History.After
 		if r.Moment, err = l.upTo(ctx, of, g.History.From); err != nil {
@@ -77,8 +79,8 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 		}
 		ancestor := *g
 		ancestor.History, g = core.History{ID: of.History}, &ancestor
-		warning = "warning: machine %s has no backup since it was restored or recovered, so it gets " +
-			"its state from before that, of history %v\n"
+		substitute = "machine %s has no backup since it was restored or recovered, so it gets its " +
+			"state from before that, of history %v"
 	}
 	m := Machine{Machine: backupset.Machine{Name: g.Name, History: of.History}, Group: g}
 	m.SetReplicas(g)
@@ -89,15 +91,26 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 			err = fmt.Errorf("%w: the machine was created at %s, and nothing of it was saved yet; a "+
 				"restore of the cluster without it needs --partial", err, clock(g.Changed))
 		}
-		if err == nil && warning != "" {
-			quote.Fprintf(l.Err, warning, of.Name, of.History)
+		if err != nil || substitute == "" {
+			return b, err
 		}
-		return b, err
+		return l.substitute(b, fmt.Sprintf(substitute, of.Name, of.History), chosen)
 	}
 	if r.IsLatest || !r.At.IsZero() {
 		m.goesOn = func(ctx context.Context, i core.Index) (bool, error) { return r.GoesOn(ctx, of, i) }
 	}
 	return m, nil
+}
+
+// substitute returns a state of an earlier history. That reaches the time of the request only if it
+// ends with the chosen entry. After an error, b is closed.
+func (l lister) substitute(b *Backup, why string, chosen core.Index) (*Backup, error) {
+	if err := l.request.CheckIdle(why); err != nil && b.Meta.Snapshot.Index != chosen {
+		_ = b.Close() // it was only read
+		return nil, err
+	}
+	quote.Fprintf(l.Err, "warning: %s\n", why)
+	return b, nil
 }
 
 // upTo returns the moment just after an entry of a machine, or the latest if the URL has no later

@@ -125,7 +125,7 @@ func (o opener) open(ctx context.Context, path string, r source.Request) (*Clust
 	case !r.IsZero():
 		return o.openMoment(ctx, r)
 	case url != "":
-		return o.openScheduled(ctx, url)
+		return o.openScheduled(ctx, r.WithPath(url))
 	default:
 		return o.openFile(ctx, path)
 	}

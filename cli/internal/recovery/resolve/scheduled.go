@@ -16,9 +16,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
-// openScheduled lists the machines of the cluster whose backups are at a URL.
-func (o opener) openScheduled(ctx context.Context, url string) (*Cluster, error) {
-	schedule, name, skipsLog, err := o.locate(ctx, url)
+// openScheduled lists the machines of the cluster whose backups are at the URL of a request.
+func (o opener) openScheduled(ctx context.Context, r source.Request) (*Cluster, error) {
+	schedule, name, skipsLog, err := o.locate(ctx, r.Path())
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func (o opener) openScheduled(ctx context.Context, url string) (*Cluster, error)
 	if dir, ok := schedule.Bucket.(archive.Dir); ok {
 		c.Default.Path = filepath.Join(string(dir), name)
 	}
-	l := lister{o, source.Request{}.WithPath(url), skipsLog, schedule.Bucket, listed.Meta}
+	l := lister{o, r, skipsLog, schedule.Bucket, listed.Meta}
 	o.warnOfDrop(ctx, l.request, listed.Meta)
 	return c, l.addAll(ctx, c, listed.Machines)
 }

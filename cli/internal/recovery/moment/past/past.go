@@ -153,7 +153,8 @@ func (r Request) open(ctx context.Context) (replay *moment.Replay, release func(
 }
 
 func (r Request) openOnce(ctx context.Context) (_ *moment.Replay, release func(), _ error) {
-	o := moment.Options{Meter: progress.New(r.options.Err), Warnings: r.options.Err, IsRead: true}
+	o := moment.Options{Meter: progress.New(r.options.Err), Warnings: r.options.Err}
+	o.MayBeUnverified = r.MayBeUnverified
 	log, err := r.Open(ctx, source.Machine{Name: r.options.OnMachine}, o)
 	if err != nil {
 		return nil, nil, r.withRights(err)

@@ -128,10 +128,8 @@ func (r Request) archivedSpans(
 	}
 	ends := fmt.Sprintf("the archived log in %s ends at %s, before that of other machines",
 		a.Bucket, moment.Format(newest.Until))
-	if !r.assumesIdle {
-		return nil, exit.Usagef("%v is not covered: %s. Either this machine was idle, or its later "+
-			"writes were not archived; add --%s to take its last state. Covered is %s", r.Moment, ends,
-			assumeIdle, moment.Covered(spans))
+	if err := r.CheckIdle(ends); err != nil {
+		return nil, fmt.Errorf("%w. Covered is %s", err, moment.Covered(spans))
 	}
 	warn("warning: %s; this one is taken to have been idle", ends)
 	newest.Until = at

@@ -41,7 +41,14 @@ func FlagsTo(verb, otherwise string) []cli.Flag {
 		FromFlag(),
 		&cli.BoolFlag{Name: assumeIdle, DisableDefaultText: true,
 			Usage: "accept a machine whose archived log ends before --at, while others go on"},
+		UnverifiedFlag(),
 	}
+}
+
+// UnverifiedFlag is the flag of Request.MayBeUnverified.
+func UnverifiedFlag() cli.Flag {
+	return &cli.BoolFlag{Name: moment.UnverifiedFlag, DisableDefaultText: true,
+		Usage: "accept a replay that no digest of its source confirms"}
 }
 
 // FromFlag is the flag that Of reads.
@@ -66,6 +73,10 @@ type Request struct {
 	// Salvages accepts a data directory in which the machine is damaged. It needs AsStored.
 	Salvages bool
 
+	// MayBeUnverified sets that field of moment.Options in Save. The log of a data directory then
+	// includes the entries that are not known to be committed.
+	MayBeUnverified bool
+
 	assumesIdle bool
 	isImplied   bool // no flag has named the moment
 }
@@ -79,7 +90,20 @@ func (r Request) Words(m moment.Moment) string {
 	if r.assumesIdle && !m.At.IsZero() {
 		words += " --" + assumeIdle
 	}
+	if r.MayBeUnverified {
+		words += " --" + moment.UnverifiedFlag
+	}
 	return words
+}
+
+// CheckIdle refuses a state that may lack writes up to the time of the request, unless the user has
+// said that there were none. why says where the state ends.
+func (r Request) CheckIdle(why string) error {
+	if r.At.IsZero() || r.assumesIdle {
+		return nil
+	}
+	return exit.Usagef("%v is not covered: %s. Either this machine was idle, or its later writes "+
+		"were not archived; add --%s to take its last state", r.Moment, why, assumeIdle)
 }
 
 // Parse reads the flags. The Moment is zero if they name none. path is the argument that names a
@@ -87,9 +111,10 @@ func (r Request) Words(m moment.Moment) string {
 func Parse(
 	c *cli.Context, env connect.Env, path string, own *connect.Options,
 ) (r Request, err error) {
-	r.assumesIdle = c.Bool(assumeIdle)
+	r.assumesIdle, r.MayBeUnverified = c.Bool(assumeIdle), c.Bool(moment.UnverifiedFlag)
+	hasMoment := c.IsSet("at") || c.IsSet("before") // which is a time for the other machines
 	switch at := c.String("at"); {
-	case r.assumesIdle && (!c.IsSet("at") || !Source{path: cmp.Or(path, pathIn(c))}.IsURL()):
+	case r.assumesIdle && (!hasMoment || !Source{path: cmp.Or(path, pathIn(c))}.IsURL()):
 		return r, exit.Usagef("--%s needs --at, and the URL of an archived log", assumeIdle)
 	case c.IsSet("at") && c.IsSet("before"):
 		return r, exit.Usagef("--at and --before both name the moment; use only one of them")

@@ -71,6 +71,7 @@ func (r Request) Has(ctx context.Context, name string) (bool, error) {
 	if r.path == "" && r.from == "" {
 		return false, nil
 	}
+	r.Moment = moment.Moment{} // which the log need not cover
 	log, err := r.Open(ctx, Machine{Name: name}, moment.Options{})
 	if err == nil {
 		log.Close()
@@ -85,6 +86,7 @@ func (r Request) Has(ctx context.Context, name string) (bool, error) {
 func (r Request) Save(
 	ctx context.Context, w io.Writer, m Machine, o moment.Options,
 ) (saved moment.Saved, err error) {
+	o.MayBeUnverified = r.MayBeUnverified
 	err = Retry(func() error {
 		log, err := r.Open(ctx, m, o)
 		if err != nil {

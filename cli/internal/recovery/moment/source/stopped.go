@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -54,13 +55,13 @@ func (r Request) openStopped(ctx context.Context, machine string, o moment.Optio
 		kept := moment.Digest{Index: d.Index, Sum: d.Sum, Kind: moment.DigestKind(d.Kind)}
 		log.Spans[len(log.Spans)-1].Digests = []moment.Digest{kept}
 	}
-	if !r.AsStored && r.IsLatest {
-		warnOfTail(warnings, r.path, node, log.Committed)
+	if err := r.addTail(log); err != nil {
+		return nil, errors.Join(err, node.Close())
 	}
 	return log, nil
 }
 
-// commit extends the log to an entry that its node has applied, but not recorded as committed.
+// commit extends the log to an entry that its node has not recorded as committed.
 func (l *Log) commit(index core.Index, time int64) {
 	for i := range l.Spans {
 		if s := &l.Spans[i]; s.Last == l.Committed {
@@ -116,7 +117,7 @@ func (r Request) openWith(
 // digest returns the digest that the node has kept for its next start. It counts only for the same
 // history and the same entry, because another version may have changed the directory since.
 func (n *stoppedNode) digest(dir string, spans []moment.Span) (_ nodedir.Digest, ok bool) {
-	list, _ := nodedir.ReadDigests(vfs.OS(), dir) // without any, moment.Replay.Verify warns
+	list, _ := nodedir.ReadDigests(vfs.OS(), dir) // without any, the replay is unverified
 	i := slices.IndexFunc(list, func(d nodedir.Digest) bool { return d.Group == n.group })
 	newest := spans[len(spans)-1].Meta
 	if i < 0 || list[i].Sum == 0 || list[i].Kind == 0 || list[i].History != newest.History.ID {
@@ -133,13 +134,27 @@ func (n *stoppedNode) digest(dir string, spans []moment.Span) (_ nodedir.Digest,
 	return d, at.Term == d.Term && time == d.Time
 }
 
-// warnOfTail reports the entries of a stopped node after the last that it knows to be committed. A
-// node acknowledges a write before it has stored the commit index.
-func warnOfTail(w io.Writer, dir string, log store, committed core.Index) {
-	state, _, err := log.State()
-	if err == nil && state.Last.Index > committed {
-		quote.Fprintf(w, "warning: the entries %d to %d are left out, because %s does not record them "+
-			"as committed. They may have been acknowledged; tidelock log replay --to-end applies them\n",
-			committed+1, state.Last.Index, dir)
+// addTail adds the entries of a stopped node after the last that it knows to be committed, or
+// refuses the latest state without them. A node acknowledges a write before it has stored the
+// commit index. No digest covers these entries, and another leader may have replaced them.
+func (r Request) addTail(log *Log) error {
+	if r.AsStored || r.NeedsEntries {
+		return nil
 	}
+	state, _, err := log.stopped.State()
+	first, last := log.Committed+1, state.Last.Index
+	switch {
+	case err != nil || last < first:
+		return err
+	case r.MayBeUnverified:
+		entries, err := log.stopped.Entries(nil, last, last+1)
+		if err != nil {
+			return fmt.Errorf("read entry %d: %w", last, err)
+		}
+		log.commit(last, entries[0].Time)
+	case r.IsLatest:
+		return exit.Usagef("the entries %d to %d may have been acknowledged, but %s does not record "+
+			"them as committed; add --%s to include them", first, last, r.path, moment.UnverifiedFlag)
+	}
+	return nil
 }

@@ -113,6 +113,7 @@ func (r Request) inherit(
 		return err
 	}
 	context.AfterFunc(ctx, scratch.Close)
+	o.MayBeUnverified = true // moment.Confirm checks what follows from it
 	saved, err := moment.Save(ctx, scratch, ancestor.Spans, r.Moment, o)
 	if err != nil {
 		return err
