@@ -432,7 +432,7 @@ func TestRestoreOfAllWithADamagedListIsNotOK(t *testing.T) {
 		for _, path := range must(filepath.Glob(l.dir + "/directory/*.json")) {
 			l.Check(os.WriteFile(path, []byte("{}"), 0o600))
 		}
-		l.loseDisks([]core.NodeID{1}, l.url, "OK node=1")
+		l.loseDisks([]core.NodeID{1}, l.url, "OK node=1", "--partial")
 		l.o.says("1", "machine restore --all "+l.url, "others may have been created after the backup")
 		l.o.says("1", "query get k --on-machine shop", "shop-old")
 	})
@@ -449,5 +449,22 @@ func TestOlderDamagedBackupStopsOnlyARestoreWithoutALog(t *testing.T) {
 		} else {
 			l.o.says("", "query get k --at latest --from "+l.url, "which may be newer: 1")
 		}
+	})
+}
+
+func TestOlderBackupBringsTheMachinesOfItsTime(t *testing.T) {
+	withLocation(t, func(t *testing.T, l location, _ bool) {
+		l.CreateMachine("gone", teller, 1)
+		l.write("old")
+		file := l.url + "/" + l.newest().Name
+		l.Pass(20 * time.Second)
+		l.o.says("1", "machine drop gone --confirm gone", "OK")
+		l.CreateMachine("late", teller, 1)
+		l.write("new")
+		l.o.says("1", "machine restore then "+file+" --of shop", "OK")
+		l.o.says("1", "query get k --on-machine then", "shop-old")
+		l.loseDisks([]core.NodeID{1}, file, "(gone and shop)")
+		l.o.says("1", "machine restore --all "+file, "OK restored=2")
+		l.o.says("1", "query get k --on-machine shop", "shop-old")
 	})
 }

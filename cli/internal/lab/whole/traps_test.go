@@ -11,7 +11,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/restore"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
@@ -118,25 +117,5 @@ func TestRepeatedCommandGetsItsResultAfterAPushHasChangedItsTypes(t *testing.T) 
 		o.says("1", "script push DIR/till.lua", "OK version=2")
 		o.answers(url, "[5]", "paid 5")
 		o.answers(url, "[6]", "key_reused")
-	})
-}
-
-func TestRestoreOfAnOlderBackupNamesTheNewerMachines(t *testing.T) {
-	dir := archive.Dir(t.TempDir())
-	schedule := func(c *server.Config) {
-		c.Backup = &archive.Schedule{Bucket: dir, Every: 2 * time.Second, Keep: 30}
-	}
-	withHosting(t, Options{Nodes: 3, Adjust: schedule}, func(t *testing.T, h hosting) {
-		o := operator(h)
-		o.CreateMachine("a", adder, 3)
-		o.Pass(time.Until(time.Now().Truncate(2 * time.Second).Add(11250 * time.Millisecond)))
-		list := must(archive.List(t.Context(), dir))
-		slices.SortFunc(list, func(a, b archive.Backup) int { return b.Time.Compare(a.Time) })
-		line := "machine restore --all file://" + string(dir) + "/"
-		if got := o.run("1", line+list[0].Name); strings.Contains(got, "warning") {
-			t.Errorf("the newest backup: got %s", got)
-		}
-		o.says("1", line+list[2].Name, "drop it and run: tidelock machine restore a file://"+
-			string(dir)+"/machines/a/2")
 	})
 }

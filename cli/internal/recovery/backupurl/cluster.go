@@ -41,6 +41,15 @@ func ReadCluster(ctx context.Context, bucket archive.Bucket, name string) (c Clu
 	return ClusterOf(ctx, bucket, meta, d)
 }
 
+// ReadOwnCluster returns the machines that a backup itself lists, without later changes.
+func ReadOwnCluster(ctx context.Context, bucket archive.Bucket, name string) (Cluster, error) {
+	meta, d, err := readDirectory(ctx, bucket, name)
+	if err != nil {
+		return Cluster{}, err
+	}
+	return Cluster{Meta: meta, Machines: d.Machines()}, nil
+}
+
 // readDirectory returns the description of a backup, and the machines that it lists.
 func readDirectory(
 	ctx context.Context, bucket archive.Bucket, name string,

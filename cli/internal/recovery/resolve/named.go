@@ -174,5 +174,5 @@ func (l lister) openNamed(
 	if err != nil {
 		return nil, err
 	}
-	return fetch(ctx, found.Bucket, found.Name)
+	return fetchLocated(ctx, r, found)
 }

@@ -189,7 +189,7 @@ func (o opener) oneOfSource(ctx context.Context, r source.Request, c Choice) (*B
 	if err != nil {
 		return nil, err
 	}
-	return fetch(ctx, found.Bucket, found.Name)
+	return fetchLocated(ctx, r, found)
 }
 
 // oneOfFile opens a machine of a file or of standard input. Only a file of all machines is copied

@@ -2,10 +2,10 @@ package resolve
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
@@ -22,7 +22,13 @@ func (o opener) openScheduled(ctx context.Context, r source.Request) (*Cluster, 
 	if err != nil {
 		return nil, err
 	}
-	listed, err := backupurl.ReadCluster(ctx, schedule.Bucket, name)
+	read := backupurl.ReadCluster
+	if at, err := replacedAt(ctx, schedule.Bucket, fileOf(r)); err != nil {
+		return nil, err
+	} else if !at.IsZero() {
+		read = backupurl.ReadOwnCluster
+	}
+	listed, err := read(ctx, schedule.Bucket, name)
 	if err != nil {
 		return nil, err
 	}
@@ -30,9 +36,7 @@ func (o opener) openScheduled(ctx context.Context, r source.Request) (*Cluster, 
 		return nil, exit.Usagef("restore: %s has the backups of machine %s; --all needs "+
 			"the URL that the nodes had in --backup", schedule.Bucket, listed.Meta.Name)
 	}
-	if err := o.describe(ctx, schedule, name, listed); err != nil {
-		return nil, err
-	}
+	o.describe(schedule, listed)
 	c := &Cluster{Doubt: listed.Doubt, URL: backupurl.OfFile(schedule, name)}
 	c.Words = quote.Shell(c.URL)
 	c.Default = machineOf(listed.Meta, func(ctx context.Context) (*Backup, error) {
@@ -68,9 +72,7 @@ func (o opener) locate(
 }
 
 // describe prints how the named machines differ from those of the time of a backup.
-func (o opener) describe(
-	ctx context.Context, s archive.Schedule, name string, c backupurl.Cluster,
-) error {
+func (o opener) describe(s archive.Schedule, c backupurl.Cluster) {
 	if o.OnlyNamed {
 		quote.Fprintf(o.Err, "the backup of %s is from %s; machines that were created or dropped "+
 			"later count only if the nodes have recorded that\n", core.DefaultMachine, clock(c.Meta.Taken))
@@ -82,62 +84,46 @@ func (o opener) describe(
 		quote.Fprintf(o.Err, "machine %s was dropped later, and is left out; its backups are in %s\n",
 			g.Name, backupurl.OfMachine(s, g.Name))
 	}
-	if len(c.Machines) == 0 {
-		return nil
-	}
-	err := warnOfNewer(ctx, o.Err, s, name, c)
-	if err != nil && backupurl.StoreFailure(err) == nil {
-		quote.Fprintf(o.Err, "warning: the machines may be newer than that backup: %v\n", err)
-	}
-	return backupurl.StoreFailure(err)
 }
 
-// warnOfNewer names the machines whose newest backup is of a later period than a backup of the
-// default machine. Whoever chooses an older file usually wants to undo what came after it.
-func warnOfNewer(
-	ctx context.Context, w io.Writer, s archive.Schedule, name string, c backupurl.Cluster,
-) error {
-	before, after, err := around(ctx, s.Bucket, c.Meta.History.ID, time.Unix(0, c.Meta.Taken))
-	if err != nil || before.Name != name || after.Name == "" {
-		return err
+// replacedAt returns the time of a backup if its history has a later one, and otherwise zero.
+// Whoever names such a file wants the machines as they were then. Whoever may read only that file
+// gets no error.
+func replacedAt(ctx context.Context, bucket archive.Bucket, name string) (at time.Time, _ error) {
+	if name == "" {
+		return at, nil
 	}
-	for _, g := range c.Machines {
-		folder := backupurl.Folder(s.Bucket, g.Name)
-		earlier, newest, err := around(ctx, folder, g.History.ID, before.Time)
-		if err != nil {
-			return err
-		}
-		if newest.Name == "" {
-			continue
-		}
-		cure := "it has no backup that is as old"
-		if earlier.Name != "" {
-			cure = fmt.Sprintf("for its state of %s, drop it and run: tidelock machine restore %s %s",
-				clock(earlier.Time.UnixNano()), g.Name,
-				quote.Path(backupurl.OfMachine(s, g.Name+"/"+earlier.Name)))
-		}
-		quote.Fprintf(w, "warning: machine %s gets its newest backup, of %s, later than %s; %s\n",
-			g.Name, clock(newest.Time.UnixNano()), name, cure)
-	}
-	return nil
-}
-
-// around returns two verified backups of a history: the last up to a time, and the newest if that
-// is later. Those that do not exist have no name.
-func around(
-	ctx context.Context, bucket archive.Bucket, history core.HistoryID, t time.Time,
-) (before, after archive.Backup, _ error) {
 	list, err := archive.List(ctx, bucket)
-	for _, b := range list {
-		last := &before
-		if b.Time.After(t) {
-			last = &after
-		}
-		if b.Verified && b.History == history.String() && b.Time.After(last.Time) {
-			*last = b
-		}
+	i := slices.IndexFunc(list, func(b archive.Backup) bool { return b.Name == name })
+	if i >= 0 && slices.ContainsFunc(list[:i], func(b archive.Backup) bool {
+		return b.Verified && b.History == list[i].History
+	}) {
+		at = list[i].Time
 	}
-	return before, after, err
+	return at, backupurl.StoreFailure(err)
+}
+
+// fetchLocated opens the result of Locate for a request without a moment. If that names a replaced
+// backup of the default machine, a named one gets the backup of its history that is nearest to it.
+func fetchLocated(ctx context.Context, r source.Request, l backupurl.Located) (*Backup, error) {
+	at, err := replacedAt(ctx, l.Schedule.Bucket, fileOf(r))
+	var list []archive.Backup
+	if err == nil && !at.IsZero() && l.Name != fileOf(r) {
+		list, err = archive.List(ctx, l.Bucket)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(list, func(b archive.Backup) bool { return b.Name == l.Name }); i >= 0 {
+		best := list[i]
+		for _, b := range list {
+			if b.Verified && b.History == best.History && at.Sub(b.Time).Abs() < at.Sub(best.Time).Abs() {
+				best = b
+			}
+		}
+		l.Name = best.Name
+	}
+	return fetch(ctx, l.Bucket, l.Name)
 }
 
 func clock(ns int64) string { return time.Unix(0, ns).UTC().Format(time.RFC3339) }
