@@ -54,14 +54,15 @@ func (s *Scheduler) prune(ctx context.Context, older []Backup, newest Backup) er
 			continue
 		}
 		isWanted := counted < s.schedule.Keep-1 || newest.Time.Sub(b.Time) < s.schedule.Reach
-		if counted++; isWanted && b.Index == 0 && !b.isCold {
+		counted++
+		if isWanted && b.Index == 0 && !b.isCold {
 			return nil // it may become readable again, and then needs its log
 		}
 	}
 	return s.pruneLog(ctx, newest, kept)
 }
 
-// withCold inserts each cold backup of a listing into a branch, after the last that was begun later.
+// withCold inserts the cold backups of a listing into a branch, by the times in their names.
 func withCold(branch, list []Backup) []Backup {
 	for _, b := range list {
 		if b.isCold {

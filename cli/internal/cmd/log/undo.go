@@ -30,7 +30,7 @@ type undoOptions struct {
 	connect.Options
 	selection      rerun.Selection
 	confirm, skips bool
-	isUnverified   bool // see moment.Options.MayBeUnverified
+	isUnverified   bool   // see moment.Options.MayBeUnverified
 	suffix         string // see connect.HintSuffix
 	source         source.Source
 	again          again

@@ -270,7 +270,7 @@ func (o Options) warn(r datadir.Restored) {
 
 // errResetsMoment returns the refusal of --reset-time for a replay.
 func errResetsMoment() error {
-	return exit.Usagef("--reset-time cannot be combined with --at, --before or an archived log; name " +
-		"the file of one backup, or leave out --reset-time and choose a moment before the cluster's " +
-		"clock jumped ahead")
+	return exit.Usagef("--reset-time cannot be combined with --at, --before or an archived log; " +
+		"name the file of one backup, or leave out --reset-time and choose a moment before the " +
+		"cluster's clock jumped ahead")
 }

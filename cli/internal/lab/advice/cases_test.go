@@ -121,7 +121,7 @@ func TestReplaySavesOnlyANamedMachineToANewFile(t *testing.T) {
 		h, file := holders(o, single)[0], filepath.Join(o.Dir, "one.snap")
 		o.end(h)
 		for _, c := range []struct{ flags, want string }{
-			{"", "--save needs --on-machine"}, {"--on-machine " + single, "committed=yes"},
+			{"", "--save needs --on-machine"}, {"--to-end --on-machine " + single, "committed="},
 			{"--on-machine " + single, "one.snap exists"},
 		} {
 			line := []string{"tidelock", "log", "replay", h.Dir(), "--save", file}

@@ -167,7 +167,7 @@ func (l *momentLoad) restore(
 		m = moment.Moment{At: time.Unix(0, had.AppliedTime)}
 	}
 	words := fmt.Sprint("machine restore --output json ", name, " --of ", l.machine.Name, " ", m)
-	args := strings.Fields(words)
+	args := append(strings.Fields(words), "--unverified") // this load compares the digests itself
 	if isArchived {
 		words, args = words+" from the archive", append(args, "file://"+filepath.ToSlash(l.archive))
 	}

@@ -185,7 +185,8 @@ func TestDirectoryIsComparedWithTheDigestOfItsNode(t *testing.T) {
 		for i, c := range []struct {
 			digests []nodedir.Digest
 			want    string // empty: no word of a digest that is missing or differs
-		}{{honest, ""}, {nil, "is unchecked from"}, {forged, differs}} {
+			restore string // likewise, without a flag that accepts unverified entries
+		}{{honest, "", ""}, {nil, "is unchecked from", "add --unverified"}, {forged, differs, differs}} {
 			f.Check(nodedir.WriteDigests(vfs.OS(), dir, c.digests))
 			file, data := fmt.Sprint(f.Dir, "/saved", i), fmt.Sprint(f.Dir, "/restored", i)
 			var restored strings.Builder
@@ -193,9 +194,9 @@ func TestDirectoryIsComparedWithTheDigestOfItsNode(t *testing.T) {
 			code := program.Run(t.Context(), s, restore.New(s), []string{"restore", dir, "--at", "latest",
 				"--cluster", "second", "--id", "1", "--data", data})
 			saved := o.run("", "log replay "+dir+" --on-machine shop --to-end --save "+file)
-			for _, got := range []string{restored.String(), saved} {
-				if !strings.Contains(got, c.want) || c.want == "" && strings.Contains(got, "is unchecked") {
-					t.Errorf("got %s\nwant %q", got, c.want)
+			for got, want := range map[string]string{restored.String(): c.restore, saved: c.want} {
+				if !strings.Contains(got, want) || want == "" && strings.Contains(got, "is unchecked") {
+					t.Errorf("got %s\nwant %q", got, want)
 				}
 			}
 			_, noFile := os.Stat(file)
