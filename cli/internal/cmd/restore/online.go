@@ -139,7 +139,19 @@ func (r online) run(ctx context.Context, founding *server.Restore) error {
 	if err != nil {
 		return err
 	}
+	r.noteClosed(ctx, rec.dir)
 	return connect.Options{Env: r.env, JSON: r.JSON}.Print(result, nil)
+}
+
+// noteClosed names the way in if the node of a data directory is closed.
+func (r online) noteClosed(ctx context.Context, dir string) {
+	_ = r.connection(nil).WithDirectory(func(to *client.Client) error { // its log says it too
+		if s, _ := to.Status(ctx, r.localAPI()); s.Closed {
+			quote.Fprintf(r.Err, "the backup has no access control, so the nodes serve no client until "+
+				"you turn it on; next: tidelock access recover %s\n", quote.Path(dir))
+		}
+		return nil
+	})
 }
 
 // open opens the source of the command.
