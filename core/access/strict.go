@@ -21,7 +21,7 @@ import (
 
 // markPrefix begins the On of a mark. A grant with EveryEndUser is stored as two grants: itself
 // without that field, and its mark, whose On is an operation that does not exist. Nodes of 0.9 keep
-// a mark and allow nothing for it, so a grant can be confirmed while a rollback is still possible.
+// a mark and allow no call for it, so a grant can be confirmed while a rollback is still possible.
 const markPrefix = Cluster + ":every-end-user/"
 
 // AtLevel returns the state for a group at a feature level. The level is neither in its digest nor
@@ -83,8 +83,20 @@ func (c *Change) CheckForEndUsers() error {
 	return nil
 }
 
+// CheckMarks returns an error if a change adds a grant without EveryEndUser, which the mark of an
+// earlier grant would open to end users. A node of 0.9 leaves the mark when it revokes a grant.
+func (p *Policy) CheckMarks(c *Change) error {
+	for _, g := range c.Grants {
+		if c.Op == GrantRole && !g.EveryEndUser && p.User(c.User).hasOnlyMarkOf(g) {
+			return fmt.Errorf("an earlier grant %s had --every-end-user, and a part of it is left; "+
+				"first run tidelock role revoke with these arguments", g)
+		}
+	}
+	return nil
+}
+
 // Stored returns a change as it goes into the log, with marks in place of EveryEndUser. Revoking a
-// grant also revokes its mark.
+// grant also revokes its mark, or only that if the grant is gone.
 func (p *Policy) Stored(c Change) Change {
 	u, asked := p.User(c.User), c.Grants
 	c.Grants = nil
@@ -94,7 +106,9 @@ func (p *Policy) Stored(c Change) Change {
 			hasMark = u != nil && u.hasMarkOf(g)
 		}
 		g.EveryEndUser = false
-		c.Grants = append(c.Grants, g)
+		if c.Op != RevokeRole || !u.hasOnlyMarkOf(g) {
+			c.Grants = append(c.Grants, g)
+		}
 		if hasMark {
 			g.On = markPrefix + g.On
 			c.Grants = append(c.Grants, g)
@@ -126,6 +140,11 @@ func (u *User) hasMarkOf(g Grant) bool {
 	})
 }
 
+// hasOnlyMarkOf reports whether a user, who may be nil, has the mark of a grant without the grant.
+func (u *User) hasOnlyMarkOf(g Grant) bool {
+	return u != nil && u.hasMarkOf(g) && !slices.Contains(u.Grants, g)
+}
+
 func (g Grant) isMark() bool { return strings.HasPrefix(g.On, markPrefix) }
 
 // scope returns Machine, or what an empty one stands for.
@@ -150,6 +169,9 @@ func (g Grant) checkEveryEndUser() error {
 	if g.EveryEndUser && !(g.isWide() && g.servesEndUsers()) {
 		return errors.New("--every-end-user needs a grant of commands, queries or topics on a " +
 			"pattern of machines, such as --on-machine 'room-*'")
+	}
+	if most := MaxPattern - len(markPrefix); g.EveryEndUser && len(g.On) > most {
+		return fmt.Errorf("with --every-end-user, --on has at most %d bytes, got %d", most, len(g.On))
 	}
 	return nil
 }

@@ -151,3 +151,22 @@ func TestPatternsOfAnIssuerNeedAClaimOrEveryEndUser(t *testing.T) {
 		}
 	}
 }
+
+func TestMarkWithoutItsGrantOpensNoLaterOne(t *testing.T) {
+	const level = core.FeatureLevel9
+	g := Grant{Role: Admin}
+	marked := appAt(t, level, Grant{Role: Admin, EveryEndUser: true})
+	revoke := Change{Op: RevokeRole, User: "app", Grants: []Grant{g}, Level: level} // as 0.9 has it
+	p, f := marked.With(&revoke, &core.Entry{Position: core.Position{Index: 99}})
+	if f != nil {
+		t.Fatal(f)
+	}
+	again := &Change{Op: GrantRole, User: "app", Grants: []Grant{g}}
+	if p.CheckMarks(again) == nil {
+		t.Error("the grant is accepted beside its old mark")
+	}
+	p = changed(t, p, level, RevokeRole, g)
+	if left, err := p.User("app").Grants, p.CheckMarks(again); len(left) > 0 || err != nil {
+		t.Errorf("after the advised revocation: got %v, %v", left, err)
+	}
+}

@@ -34,6 +34,7 @@ const (
 type AgreedClock struct {
 	own    core.Clock
 	offset atomic.Pointer[int64] // the time of day minus Now; nil: the voters have not agreed yet
+	setAt  atomic.Int64          // the core.Instant at which own was last set; see NewAgreedClock
 
 	// These belong to the handler of the node.
 	reports   map[core.NodeID]clockReport
@@ -47,9 +48,17 @@ type clockReport struct {
 	at          core.Instant
 }
 
-// NewAgreedClock returns a clock that corrects own, which must be the Config.Clock of the node.
+// NewAgreedClock returns a clock that corrects own, which must be the Config.Clock of the node. If
+// own says when it is set, as in tidelock dev, all voters are taken to be set with it.
 func NewAgreedClock(own core.Clock) *AgreedClock {
-	return &AgreedClock{own: own, reports: map[core.NodeID]clockReport{}}
+	c := &AgreedClock{own: own, reports: map[core.NodeID]clockReport{}}
+	if settable, ok := own.(interface{ OnSet(func()) }); ok {
+		settable.OnSet(func() {
+			c.setAt.Store(int64(own.Now()))
+			c.offset.Store(nil)
+		})
+	}
+	return c
 }
 
 // Now implements core.Clock.
@@ -65,7 +74,7 @@ func (c *AgreedClock) Wall() int64 {
 
 // record notes the time of day, in whole milliseconds, in a voter's answer.
 func (c *AgreedClock) record(from core.NodeID, wall int64, asked, now core.Instant) {
-	if wall != 0 && now-asked <= maxRoundTrip {
+	if wall != 0 && now-asked <= maxRoundTrip && int64(asked) >= c.setAt.Load() {
 		c.reports[from] = clockReport{wall - int64(now), wall + 1e6 - int64(asked), now}
 		c.compareAt = min(c.compareAt, now+comparePause/10) // after the other answers of the round
 	}
@@ -75,7 +84,9 @@ func (c *AgreedClock) record(from core.NodeID, wall int64, asked, now core.Insta
 func (c *AgreedClock) compare(self core.NodeID, voters []core.NodeID) (due []core.NodeID) {
 	now := c.own.Now()
 	own := c.own.Wall() - int64(now)
-	maps.DeleteFunc(c.reports, func(_ core.NodeID, r clockReport) bool { return now-r.at > freshAge })
+	maps.DeleteFunc(c.reports, func(_ core.NodeID, r clockReport) bool {
+		return now-r.at > freshAge || int64(r.at) < c.setAt.Load()
+	})
 	var offsets []int64
 	for _, id := range voters {
 		r, isFresh := c.reports[id]

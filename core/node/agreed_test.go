@@ -81,3 +81,26 @@ func TestDelayedAnswersDoNotMoveTheAgreedClock(t *testing.T) {
 		}
 	}
 }
+
+// settableClock is a wrongClock that says when it is set.
+type settableClock struct {
+	wrongClock
+	onSet func()
+}
+
+func (c *settableClock) OnSet(f func()) { c.onSet = f }
+
+func TestAgreedClockFollowsAClockThatIsSetAtOnce(t *testing.T) {
+	own := &settableClock{wrongClock: wrongClock{now: 1}}
+	c, voters := NewAgreedClock(own), []core.NodeID{1, 2, 3}
+	for _, id := range voters[1:] {
+		c.record(id, own.Wall(), own.now, own.now)
+	}
+	c.compare(1, voters)
+	own.now, own.minutes = 2, 60
+	own.onSet()
+	c.compare(1, voters)
+	if got, want := c.Wall(), own.Wall(); got != want {
+		t.Errorf("got %d, want %d", got, want)
+	}
+}

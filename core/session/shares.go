@@ -42,8 +42,8 @@ func (m *Machine) SetLevel(level core.FeatureLevel) {
 	m.hasStanding = level >= core.LevelStandingBounds
 	m.limitsEvals, m.hasOrder = level >= core.LevelEvalRecords, level >= core.LevelOrder
 	m.hasKeyAges, m.recordsClaims = level >= core.LevelKeyAge, level >= core.LevelResultClaims
+	m.level, m.sortsClaims = level, level >= core.LevelUnorderedClaims
 	m.access.Store(m.Access().AtLevel(level))
-	m.sortsClaims = level >= core.LevelUnorderedClaims
 	if inner := m.contract.Leveled; inner != nil {
 		inner.SetLevel(level)
 	}

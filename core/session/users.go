@@ -109,7 +109,7 @@ func (m *Machine) record(p *access.Policy, s access.Stamp, e *core.Entry, f *cor
 	if m.limitsEvals {
 		state = state.MakeRoom(r)
 	}
-	m.access.Store(state.With(p, r))
+	m.access.Store(state.With(p, r).AtLevel(m.level)) // a change may name a level that was lost
 }
 
 // setUser sets the user of the command that was staged last.

@@ -14,6 +14,7 @@ spec:
   minReadySeconds: 10
   updateStrategy:
     type: OnDelete # a rolling update would wait only for /readyz; the guide's steps wait for /safez
+    rollingUpdate: null # kubectl apply would keep the default of an existing StatefulSet
   selector:
     matchLabels:
       app.kubernetes.io/name: tidelock

@@ -33,6 +33,10 @@ func (c *conn) logIn(who *core.Credentials) {
 	c.session.sender.Hold = &c.work
 	if former := c.login.Swap(who); former != who {
 		c.chargeTo(who)
+		if c.uncount != nil { // the subscriptions stay, even if the new user has no room for them
+			c.uncount()
+			c.uncount, _ = c.countWaiting(0)
+		}
 	}
 }
 

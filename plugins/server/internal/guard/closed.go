@@ -28,7 +28,7 @@ const closedText = "access control is off, and other hosts reach this node, so i
 // closedPeriod is the time between two looks at whether the node is closed, for the log.
 const closedPeriod = time.Second
 
-// gatewayTime is how long a gateway counts after its access.GatewayMark, which it sends each second.
+// gatewayTime is how long a gateway counts after an access.GatewayMark. It sends one each second.
 const gatewayTime = 5 * time.Second
 
 // issuerText is why a node with an issuer refuses a call.

@@ -37,11 +37,11 @@ func withRights(issuers []core.IssuerStatus, p *access.Policy) []core.IssuerStat
 	return issuers
 }
 
-// checkGrants returns an error for a grant that would open nothing to the end users of its user.
+// checkGrants returns an error for a grant that would give end users other machines than it says.
 func (g *Guard) checkGrants(c *access.Change) error {
 	isItsIssuer := func(i core.IssuerStatus) bool { return i.Name == c.User }
 	if !slices.ContainsFunc(g.config.Issuers.Status(), isItsIssuer) {
-		return nil
+		return g.policy().CheckMarks(c)
 	}
-	return c.CheckForEndUsers()
+	return cmp.Or(c.CheckForEndUsers(), g.policy().CheckMarks(c))
 }
