@@ -63,7 +63,7 @@ func (l *apiLoad) restore(w *whole.World) bool {
 			file = filepath.Join(dir, newest[0].Name)
 		}
 	}
-	w.Restore(w.IDs(), file, "--reset-time")
+	w.Restore(w.IDs(), file, "--reset-time", "--partial")
 	l.clients.Restored(file)
 	w.Heal()
 	for _, id := range w.IDs() {
