@@ -186,6 +186,13 @@ func TestQuotaOfConnectionsCountsAllProtocols(t *testing.T) {
 	const busy = "user read exceeds the quota of 1 connections"
 	n.visitor(t, n.Addr(), "read", "token").want("GET /get", "/get?key=x", busy)
 	n.visitor(t, n.gateway(""), "read", "token").want("GET /get", "/get?key=x", busy)
+	for _, path := range []string{"/v1/watch", "/v1/queries/get?k=x&follow"} {
+		refused := n.visitor(t, n.Addr(), "read", "token").send("GET /v1/watch", path)
+		if body := must(io.ReadAll(refused.Body)); !strings.Contains(string(body), `"busy"`) {
+			t.Errorf("%s: got %s, want the code busy", path, body)
+		}
+		_ = refused.Body.Close()
+	}
 	n.visitor(t, n.Addr(), "write", "token").want("GET /get", "/get?key=x", "allowed")
 	if _, err := v.plain.Status(t.Context(), n.Addr()); !errors.Is(err, core.ErrBusy) {
 		t.Errorf("got %v", err)

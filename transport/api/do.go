@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/internal/ctxerr"
 )
@@ -99,10 +100,15 @@ type Retry struct {
 	Timeout time.Duration
 	// Closed ends a pause with core.ErrClosed. It may be nil.
 	Closed <-chan struct{}
+
+	isQuotaFinal bool // Busy does not cover access.ErrQuota
 }
 
 // repeats reports whether a request is repeated after an error.
 func (p *Retry) repeats(err error) bool {
+	if p.isQuotaFinal && errors.Is(err, access.ErrQuota) {
+		return false
+	}
 	return p.NoLeader && errors.Is(err, core.ErrNotLeader) || p.Busy && errors.Is(err, core.ErrBusy) ||
 		p.Unknown && errors.Is(err, core.ErrUnknownOutcome)
 }

@@ -59,7 +59,7 @@ func (s *Streams) Follow(
 	if seen != (Version{}) { // its index may be one of another history, so it cannot be waited for
 		r = linearizable(r)
 	}
-	first, err := answerOf(patiently(ctx, s.service, r, AliveTime))
+	first, err := answerOf(opening(ctx, s.service, r, AliveTime))
 	if err != nil {
 		return s.explain(err)
 	}

@@ -28,11 +28,23 @@ var ErrStalled = errors.New("api: the stream cannot follow the cluster")
 func patiently(
 	ctx context.Context, s core.Service, r core.Request, limit time.Duration,
 ) (core.Reply, error) {
-	reply, err := doForClient(ctx, s, r, Retry{
-		NoLeader: true, Busy: true, Unknown: true, Reserve: attemptTime, Timeout: limit,
-	})
+	return queryOfStream(ctx, s, r, Retry{Timeout: limit})
+}
+
+// opening is patiently for the first query of a stream, which a quota refuses at once.
+func opening(
+	ctx context.Context, s core.Service, r core.Request, limit time.Duration,
+) (core.Reply, error) {
+	return queryOfStream(ctx, s, r, Retry{Timeout: limit, isQuotaFinal: true})
+}
+
+func queryOfStream(
+	ctx context.Context, s core.Service, r core.Request, p Retry,
+) (core.Reply, error) {
+	p.NoLeader, p.Busy, p.Unknown, p.Reserve = true, true, true, attemptTime
+	reply, err := doForClient(ctx, s, r, p)
 	switch {
-	case err == nil || isFinal(err):
+	case err == nil || isFinal(err) || p.isQuotaFinal && errors.Is(err, access.ErrQuota):
 		return reply, err
 	case isOverBudget(ctx, err): // the client is to wait, not the stream with its memory
 		return reply, err
