@@ -69,7 +69,7 @@ func exposed(ofPeers, ofClients error) error {
 		return nil
 	}
 	return mismatch(fields[0].(Field), "other hosts reach %s, so TLS must be required there. Run "+
-		"tidelock certs init and tidelock certs node --shared, and set %s"+
+		"tidelock certs init and tidelock certs node --shared --hosts NAMES, and set %s"+
 		strings.Repeat(", %s", len(fields)-2)+" and %s, without the mode optional; or let any host "+
 		"read and change all data with %s",
 		slices.Concat([]any{strings.Join(addresses, " and ")}, fields, []any{Field("Insecure")})...)

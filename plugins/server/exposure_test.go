@@ -235,7 +235,8 @@ func (v *visitor) served(isGateway bool) string {
 			continue
 		}
 		list := &others
-		if rule.Action.Kind != access.Cluster && !isReserved(row.request) {
+		if rule.Action.Kind != access.Cluster && !isReserved(row.request) ||
+			access.IsOperation(rule.Action, "state") {
 			list = &calls
 		}
 		at := 0

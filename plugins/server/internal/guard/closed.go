@@ -77,9 +77,10 @@ func (b *batch) admitWithoutUsers(c *call, in *intent) error {
 	return nil
 }
 
-// isForData reports whether an action is a command, a query or a watch.
+// isForData reports whether an action is a command, a query or a watch, or browses the collections.
 func isForData(a core.Action) bool {
-	return slices.Contains([]string{access.Command, access.Query, access.Topic, access.Keys}, a.Kind)
+	return access.IsOperation(a, "state") ||
+		slices.Contains([]string{access.Command, access.Query, access.Topic, access.Keys}, a.Kind)
 }
 
 // closedRefusal returns the answer of a closed node that is up to date. It is final only at a
