@@ -60,7 +60,6 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 			"With fixed ids, or without a running node, it only writes the machine default\n" +
 			"into an empty data directory, and the cluster needs a new name.\n\n" +
 			"  tidelock restore s3://bucket/prefix --config tidelock.ini\n" +
-			"  tidelock restore s3://bucket/prefix --plan --max-age 2h\n" +
 			"  tidelock restore monday.tar --cluster second --id 1 --peers 2,3",
 		Flags: append(slices.Concat(node.Flags(), source.Flags()), program.OutputFlag(), &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
