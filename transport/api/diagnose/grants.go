@@ -29,7 +29,7 @@ func looseGrants(v *View) (list []Finding) {
 				f.saw("each of them reaches all machines that match %s", cmp.Or(g.Machine, "*"))
 			}
 			if l.LosesTopics {
-				f.saw("each of them may watch all topics")
+				f.saw("each of them may watch all topics; a grant with --on topic:NAME gives only one")
 			}
 			f.saw("feature level %d ends that, so the upgrade is refused", core.LevelStrictGrants)
 			f.adviseIf(when(ifChosen, nil, "they do not need that, and no program logs in as %s", i.Name),

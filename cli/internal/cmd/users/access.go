@@ -3,15 +3,13 @@ package users
 import (
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -85,8 +83,8 @@ type recovery struct {
 }
 
 func writeRecoveryToken(o connect.Options, dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, nodedir.IdentityName)); err != nil {
-		return exit.Usagef("%s is not the data directory of a node: %v", dir, err)
+	if _, _, err := datadir.OriginOf(dir); err != nil {
+		return err
 	}
 	path, err := nodedir.WriteRecoveryToken(vfs.OS(), dir, time.Now().UnixNano())
 	return o.Print(recovery{path, connect.LocalNodeFlags(o.Files)}, err)
@@ -95,10 +93,14 @@ func writeRecoveryToken(o connect.Options, dir string) error {
 // Text implements connect.Result.
 func (r recovery) Text(w io.Writer) error {
 	way := "--token-file " + quote.Path(r.File) + " --endpoints ADDRESS_OF_THIS_NODE" + r.flags
+	tls := ""
+	if r.flags == "" {
+		tls = "If the node has TLS, add --tls.ca CA_FILE to each command.\n"
+	}
 	_, err := quote.Fprintf(w, "wrote %[1]s, which this node accepts for %.0[2]f minutes or until "+
 		"the file is removed. To set a password:\n  tidelock user password NAME %[3]s\n"+
 		"Or, if access control is off, add an admin unless there is one, and turn it on:\n"+
-		"  tidelock user add admin --role admin %[3]s\n  tidelock access enable %[3]s\n",
-		r.File, nodedir.RecoveryTokenTime.Minutes(), way)
+		"  tidelock user add admin --role admin %[3]s\n  tidelock access enable %[3]s\n%[4]s",
+		r.File, nodedir.RecoveryTokenTime.Minutes(), way, tls)
 	return err
 }
