@@ -106,10 +106,10 @@ func TestNodeOnLoopbackStartsWithoutDNS(t *testing.T) {
 }
 
 func TestBindThatDoesNotResolveIsNoErrorOfTheConfiguration(t *testing.T) {
-	_, err := Config{Bind: "db1", Discovery: Discovery{
+	err := Config{Bind: "db1", Discovery: Discovery{
 		Names:   []string{"db"},
 		Resolve: func(context.Context, string) ([]string, error) { return nil, errors.New("no DNS") },
-	}}.Complete()
+	}}.CheckListeners()
 	if err == nil || errors.Is(err, ErrConfig) {
 		t.Errorf("got %v", err)
 	}

@@ -11,7 +11,8 @@ const (
 
 // ofClientLink are the commands of tidelock that Step.Command runs by clientLink.
 var ofClientLink = []string{
-	"calls", "cluster", "machine", "role", "script", "status", "timers", "timezones", "token", "user",
+	"access", "calls", "cluster", "machine", "role", "script", "status", "timers", "timezones",
+	"token", "user",
 }
 
 // byLink returns a command in the form of Step.Command.
