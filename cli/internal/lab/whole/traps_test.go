@@ -19,7 +19,9 @@ func TestWhyWarnsOfWhatEndUsersMayDo(t *testing.T) {
 	configure := func(c *server.Config) {
 		c.Issuers = map[string]server.Issuer{"app": {URL: issuer.URL, Audience: "shop"}}
 	}
-	withFleet(t, 3, configure, func(t *testing.T, f *fleet) {
+	Run(t, Options{Nodes: 3, Script: teller, Adjust: configure}, func(t *testing.T, c *Cluster) {
+		f := fleetOf(c)
+		f.Pass(5 * time.Second)
 		f.CreateMachine("chat", `local m = state.map("m")
 			return { name = "chat", version = 1, commands = {
 				say = function() m:set(1, 1) emit("said", 1) end } }`, 3)
