@@ -14,6 +14,7 @@ const (
 	WaitsForHistory = "two_histories" // the nodes that it reaches belong to several histories
 	WaitsForLeader  = "no_leader"     // nodes with data answer, but none of them leads
 	WaitsForID      = "no_id"         // the leader has refused it, or has not answered
+	WaitsForName    = "not_listed"    // its address is not among those of its own names
 	WaitsForData    = "new_data"      // its data path has changed, and is not at rest or not complete
 )
 

@@ -21,7 +21,7 @@ import (
 )
 
 // discoveringConfigs returns the configurations of n nodes on this host, which find the first
-// three.
+// three and themselves.
 func discoveringConfigs(t *testing.T, n int) (configs []Config) {
 	var names []string
 	for i := range n {
@@ -37,7 +37,7 @@ func discoveringConfigs(t *testing.T, n int) (configs []Config) {
 		})
 	}
 	for i := range configs {
-		configs[i].Discovery.Names = names[:min(n, 3)]
+		configs[i].Discovery.Names = names[:max(min(n, 3), i+1)]
 	}
 	return configs
 }

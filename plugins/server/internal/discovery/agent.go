@@ -235,7 +235,7 @@ func (a *Agent) describe() *description {
 	d.HasData = a.holdings.hasData()
 	if a.isWaiting {
 		d.State, d.Seen = core.DiscoveryWaiting, a.last.Load().seen(a.process)
-		d.IsChanging = a.arrival.isPending
+		d.IsChanging, d.Unlisted = a.arrival.isPending, a.last.Load().unlisted
 		d.HasData = d.HasData || d.IsChanging && a.arrival.listing.hasData
 	}
 	a.mu.Unlock()
@@ -256,6 +256,9 @@ func (a *Agent) survey(ctx context.Context) *survey {
 		from.callers = a.callers.recent()
 	}
 	s := a.client.survey(ctx, from)
+	if own.isWaiting() && own.History == 0 {
+		s.unlisted = a.whyUnlisted(ctx, s)
+	}
 	if ctx.Err() == nil {
 		a.last.Store(s)
 		a.noteRivals(s)

@@ -10,7 +10,8 @@
 //
 // These rules hold:
 //
-//  1. Names only supply addresses. They never decide who is a member.
+//  1. A node without data joins only if its own names have its address: see whyUnlisted. For
+//     members, names only supply addresses.
 //  2. A node without data never forms a cluster by itself, because empty volumes look like a first
 //     start.
 //  3. A node stores its id and the history of its cluster before it starts.

@@ -139,6 +139,9 @@ func checkWaiting(s *survey, cluster string) (*node, error) {
 			return nil, fmt.Errorf("%w: the node at %s is of cluster %q, not %q", ErrNotReady, n.via,
 				n.Cluster, cluster)
 		}
+		if n.Unlisted != "" {
+			return nil, fmt.Errorf("%w: the node at %s waits: %s", ErrNotReady, n.via, clip(n.Unlisted))
+		}
 		if n.IsChanging {
 			return nil, pathChanged(n.Address)
 		}

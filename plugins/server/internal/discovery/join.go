@@ -124,6 +124,9 @@ func (a *Agent) tryToJoin(ctx context.Context) (seat Seat, cause, reason string,
 	if err != nil {
 		return seat, "", "", err
 	}
+	if s.unlisted != "" {
+		return seat, core.WaitsForName, s.unlisted, nil
+	}
 	leader, cause, reason := chooseLeader(s, a.describe())
 	if leader == nil {
 		return seat, cause, reason, nil

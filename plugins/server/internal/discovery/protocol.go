@@ -51,6 +51,8 @@ type description struct {
 	Leader  core.NodeID `json:"leader,omitempty"` // as far as it knows
 	// IsChanging says that the data path of a waiting node has changed, and is not in use yet.
 	IsChanging bool `json:"changing,omitempty"`
+	// Unlisted says why a waiting node joins no cluster that its names lead to; empty: it may.
+	Unlisted string `json:"unlisted,omitempty"`
 	// IsRestoring says that a restore runs on its host, and HasRestore that one has founded the
 	// cluster there. Only the answer to describe has them.
 	IsRestoring bool `json:"restoring,omitempty"`

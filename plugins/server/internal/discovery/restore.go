@@ -202,6 +202,10 @@ func (r *Restore) surveyWaiting(ctx context.Context) (*node, *survey, error) {
 		failure := core.DiscoveredNode{Address: r.config.Local, Error: err.Error()}
 		return nil, nil, silence("", failure)
 	}
+	if local.Unlisted != "" {
+		return nil, nil, fmt.Errorf("%w: the node on this host waits: %s", ErrNotReady,
+			clip(local.Unlisted))
+	}
 	s := r.client.survey(ctx, r.from)
 	if _, err := checkWaiting(s, r.from.cluster); err != nil {
 		return nil, nil, err

@@ -20,6 +20,8 @@ type survey struct {
 	nodes    []*node               // one for each process, ordered by peer address
 	failures []core.DiscoveredNode // ordered by address
 	missing  []core.NodeID         // the members that were asked, and have not answered
+	named    []string              // the addresses of the names, each as host:port
+	unlisted string                // see whyUnlisted
 }
 
 // node is a process that has answered a survey.
@@ -151,7 +153,7 @@ func (s *surveyor) record(address string, a answer) {
 
 // result merges the answers of each process.
 func (s *surveyor) result() *survey {
-	var r survey
+	r := survey{named: s.named}
 	fail := func(address string, err error) {
 		_, isTLS := errors.AsType[tlsError](err)
 		r.failures = append(r.failures,
