@@ -21,6 +21,7 @@ x-service: &service
   build: .
 
 x-node: &node
+  RAFT_AUTO_INIT: "true" # empty volumes form a new cluster, without tidelock node init
   RAFT_CLUSTER: ${TIDELOCK_CLUSTER:-tidelock}
   RAFT_INSECURE: "true"
   # To serve the routes of a script, uncomment this, and add "127.0.0.1:820N:8200" to the ports of

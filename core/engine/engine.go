@@ -31,6 +31,7 @@ type Engine struct {
 	short     bool         // Events.Short
 	sick      bool         // Events.Sick
 	reluctant bool         // Events.Reluctant
+	held      bool         // Events.Held
 	out       *Effects     // of the current Step
 	err       error        // the error of the first group that failed
 	forwards  forwards
@@ -135,6 +136,10 @@ func (e *Engine) Step(now core.Instant, in *Events, out *Effects) {
 	e.now, e.wall, e.out = now, in.Wall, out
 	e.setSick(in.Sick)
 	e.setReluctant(in.Reluctant)
+	if in.Held != e.held {
+		e.held = in.Held
+		e.byID[core.DefaultGroup].raft.HoldBootstrap(in.Held)
+	}
 	if e.config.Removed {
 		e.retire()
 	}

@@ -20,6 +20,7 @@ type Events struct {
 	Short       bool        // the store will soon be full unless logs are compacted
 	Sick        bool        // the disk hangs or is full: this node leads no group meanwhile
 	Reluctant   bool        // this node leads a group only if no other voter can
+	Held        bool        // this node does not bootstrap the default group
 
 	// Stalled are followers that cannot store. Their queries that wait for entries get a
 	// *core.NotLeaderError.

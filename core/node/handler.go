@@ -120,6 +120,7 @@ func (h *Handler) Handle(done []func(), events *engine.Events) {
 	h.recordContacts(events.Messages)
 	events.Sick, events.Short = !h.disk.check(), h.disk.short()
 	events.Reluctant = h.config.IsReluctant != nil && h.config.IsReluctant()
+	events.Held = h.config.HoldsBootstrap != nil && h.config.HoldsBootstrap()
 	events.Wall = h.config.Clock.Wall()
 	events.Wrote = h.completed.Wrote
 	events.Messages = append(events.Messages, h.completed.Messages...)

@@ -18,12 +18,13 @@ func (r *Raft) Campaign() {
 
 // mayCampaign reports whether this replica may start an election. It must not if
 //   - it must not lead, unless its log blocks the election of a voter;
-//   - its log is empty in a group that has committed entries;
+//   - its log is empty in a group that has committed entries, or after HoldBootstrap;
 //   - the current term is not durable yet: a replica with a hanging disk would otherwise raise the
 //     term with every timeout.
 func (r *Raft) mayCampaign() bool {
 	hasReason := r.mayLead() || r.blockingTicks > 0
-	return hasReason && !r.bootstrapsAgain(r.log.last) && r.durableHard.Term == r.term &&
+	isHeld := r.isHeld && r.log.last == (core.Position{})
+	return hasReason && !isHeld && !r.bootstrapsAgain(r.log.last) && r.durableHard.Term == r.term &&
 		r.term < maxTerm
 }
 

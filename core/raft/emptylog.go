@@ -30,6 +30,10 @@ import (
 //     entries are down. This state is the same as that of a new group whose last voter has not been
 //     started yet.
 
+// HoldBootstrap sets whether this replica must not campaign while its log is empty. It still votes,
+// and takes the log from a leader. A group in which all replicas hold is not bootstrapped.
+func (r *Raft) HoldBootstrap(on bool) { r.isHeld = on }
+
 // bootstrapsAgain reports whether a leader whose log ends at last would bootstrap a group that
 // already has committed entries. This replica knows that it has from its history, which starts with
 // the first committed entry, or from Config.Lost.

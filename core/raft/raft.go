@@ -39,6 +39,7 @@ type Raft struct {
 	barred    bool // must not lead: see Bar
 	halted    bool // returns no entries to apply: see Bar
 	reluctant bool // leads only if no other voter can: see SetReluctant
+	isHeld    bool // does not campaign with an empty log: see HoldBootstrap
 	rebuild   bool // the next snapshot replaces the machine's state: see Rebuild
 
 	blocked       core.NodeID // the last voter to which it has refused a pre-vote: see interim.go

@@ -370,9 +370,11 @@ test_flags() {
 		fail "a node has started without TLS"
 	prints 'TLS must be required' cat "$work/output"
 	by_flags usual none node --id 1
-	by_flags tls $shared node --id 1 --listen :7001 --api-listen :7101 --data /data/other \
+	quietly docker exec $project-usual tidelock node init --id 1
+	by_flags tls $shared node --id 1 --auto-init --listen :7001 --api-listen :7101 --data /data/other \
 		--api.tls.{cert=/flags/node-1.pem,key=/flags/node-1.key,ca=/flags/ca.pem,mode=mutual}
-	by_flags file $shared node --id 1 --listen :7002 --config /flags/node.ini --api.http.listen :7202
+	by_flags file $shared node --id 1 --auto-init --listen :7002 --config /flags/node.ini \
+		--api.http.listen :7202
 	by_flags gateway $shared gateway --listen :7103 --nodes 127.0.0.1:8101
 	by_flags alone $shared node --id 4 --peers 5,6 --advertise 127.0.0.1:9004
 	for name in usual tls file gateway; do eventually is_healthy $name; done

@@ -52,6 +52,11 @@ type Config struct {
 
 	Discovery Discovery // finds ID, Peers and Join; default none
 
+	// AutoInit lets a node with ID form a new cluster with its Peers whenever their data directories
+	// are empty, as they also are while the volumes are not mounted. By default, a node whose peer or
+	// client port other hosts reach waits for Init instead, or for a leader.
+	AutoInit bool
+
 	Bind      string // host to listen on; default 127.0.0.1
 	BasePort  int    // the port for peers is BasePort plus ID; default 9000
 	Listen    string // host:port for peers, one per transport; default Bind, BasePort

@@ -165,7 +165,7 @@ func (s setting) try(t *testing.T, hasGateway bool) string {
 	}
 	c := Config{ID: 1, Dir: t.TempDir(), Listen: local, APIListen: local, ListenAPI: listenLocally}
 	if !hasGateway {
-		c.APIListen, c.APITLS, c.Insecure = s.listen, n.tls, s.isLoose
+		c.APIListen, c.APITLS, c.Insecure, c.AutoInit = s.listen, n.tls, s.isLoose, true
 	}
 	if s.hasIssuer {
 		c.Issuers = map[string]Issuer{"app": {URL: "http://127.0.0.1:1", Audience: "shop"}}
@@ -298,7 +298,7 @@ func (c replyTo) Replied(_ uint64, r core.Reply) { c <- r }
 func startExposed(t *testing.T, c Config) *guardedNode {
 	n := &guardedNode{t: t, authority: must(securetest.New(t.TempDir())), tokens: map[string]string{}}
 	n.tls.Files = must(n.authority.Server(1))
-	c.ID, c.Dir, c.Listen = 1, t.TempDir(), local
+	c.ID, c.Dir, c.Listen, c.AutoInit = 1, t.TempDir(), local, true
 	c.APIListen, c.APITLS, c.ListenAPI = exposedPort, n.tls, listenLocally
 	n.Node, n.config = must(Start(t.Context(), c)), c
 	t.Cleanup(func() { _ = n.Close() })
@@ -350,7 +350,7 @@ func TestClosedNodeLeavesClientsAndTheLeadToOthers(t *testing.T) {
 			Priority: 1, Peers: []Peer{{ID: id%3 + 1}, {ID: (id+1)%3 + 1}},
 		}
 		if id == 1 {
-			c.APIListen, c.Priority = exposedPort, 0
+			c.APIListen, c.Priority, c.AutoInit = exposedPort, 0, true
 		}
 		nodes = append(nodes, startDiscovering(t, c))
 		endpoints = append(endpoints, nodes[id-1].Addr())

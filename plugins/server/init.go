@@ -21,26 +21,38 @@ var ErrClusterExists = discovery.ErrHasData
 // changed.
 var ErrNotFormed = discovery.ErrNotReady
 
-// Init forms a new cluster of the nodes that wait with Discovery, and returns its members once they
-// serve clients. c is the Config of any of the nodes. Without Discovery.Names, Init asks the node
-// on this host for them. If other hosts reach a node's port for clients, Init adds the user admin
-// and turns access control on, unless the node has Insecure or requires client certificates; see
-// Discovery.SaveToken.
+// Init forms a new cluster of the nodes that wait, and returns its members once they serve clients.
+// With Discovery.Names, c is the Config of any of the nodes. With only an ID, it is the Config of a
+// node that runs on this host. With neither, Init asks the node on this host for the names.
+//
+// If other hosts reach a node's port for clients, Init adds the user admin and turns access control
+// on, unless the node has Insecure or requires client certificates; see Discovery.SaveToken.
 //
 // Call Init once in the life of a cluster, and never as part of a start: nodes whose volumes are
-// not mounted look like new ones. Init refuses unless at least three nodes wait, every address
-// answers, and no node has data. Errors: *ConfigError, ErrClusterExists, ErrNotFormed and that
-// of SaveToken; after any other, the cluster may still form.
+// not mounted look like new ones. Init refuses unless every address answers and no node has data.
+// With Discovery, at least three nodes must wait. Errors: *ConfigError, ErrClusterExists,
+// ErrNotFormed and that of SaveToken; after any other, the cluster may still form.
 func Init(ctx context.Context, c Config) ([]core.DiscoveredNode, error) {
-	init, _, err := c.initConfig()
-	if err != nil {
-		return nil, err
-	}
-	members, err := discovery.Init(ctx, init)
+	members, err := c.init(ctx)
 	if err != nil && ctx.Err() != nil && !errors.Is(err, ctx.Err()) {
 		err = errors.Join(err, ctx.Err())
 	}
 	return members, err
+}
+
+func (c Config) init(ctx context.Context) ([]core.DiscoveredNode, error) {
+	if c.ID != 0 && !c.discovers() {
+		c, err := c.complete()
+		if err != nil {
+			return nil, err
+		}
+		return c.initFixed(ctx)
+	}
+	init, _, err := c.initConfig()
+	if err != nil {
+		return nil, err
+	}
+	return discovery.Init(ctx, init)
 }
 
 // Restore (not meant for users) founds a cluster from a backup, for the command tidelock restore.
@@ -80,12 +92,18 @@ func (c Config) initConfig() (init discovery.InitConfig, path string, _ error) {
 	if !asksLocalNode {
 		init.Names = c.Discovery.Names
 	}
-	if save := c.Discovery.SaveToken; save != nil {
-		init.NewToken = func() ([]byte, error) {
-			secret, token := access.NewToken(access.FirstAdmin, 0)
-			return token.Hash, save(secret)
-		}
-	}
+	init.NewToken = c.newAdminToken()
 	init.Network, err = c.discoveryNetwork()
 	return init, c.Dir, err
+}
+
+// newAdminToken returns discovery.InitConfig.NewToken.
+func (c Config) newAdminToken() func() ([]byte, error) {
+	if c.Discovery.SaveToken == nil {
+		return nil
+	}
+	return func() ([]byte, error) {
+		secret, token := access.NewToken(access.FirstAdmin, 0)
+		return token.Hash, c.Discovery.SaveToken(secret)
+	}
 }

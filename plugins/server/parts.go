@@ -75,6 +75,7 @@ type parts struct {
 	enabler  *commands.Enabler
 	guard    *guard.Guard
 	issuers  *issuer.Set // nil: there are none
+	founding *founding   // nil: the node has started with a log, or may begin one
 
 	tls    *secure.Server                  // for clients; nil: none
 	served atomic.Pointer[clients.Server]  // nil: not yet

@@ -23,6 +23,7 @@ import (
 //
 //	dispatch.Host        gives it the group of its machine
 //	Monitor.Measure      counts and traces it, if there is a monitor
+//	founding             answers Init, at a node with a fixed id that has started without a log
 //	Router.ForClients    tells a client not to wait, if the node is cut off
 //	discoveryGate        refuses it while a new cluster has fewer than three voters
 //	guard.Guard          checks its user and quota
@@ -81,6 +82,10 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 	clients, program, routes := core.Service(p.guard), p.guard.Trusted(), p.guard.Routes()
 	clients, program, routes = p.gated(clients), p.gated(program), p.gated(routes)
 	clients, routes = below.ForClients(clients), below.ForClients(routes)
+	closers := []io.Closer{p.guard, p.machines, p.seeds, p.relay, p.replicas}
+	if f := p.founding; f != nil {
+		f.Service, clients, closers = clients, f, slices.Insert(closers, 0, io.Closer(f))
+	}
 	if m := c.Monitor; m != nil {
 		m.Attach(n, p.replicas.Default().Machine(), below.Status)
 		clients, program, routes = m.Measure(clients), m.Measure(program), m.Measure(routes)
@@ -89,8 +94,7 @@ func (p *parts) openLayers(n *node.Node) (l layers, err error) {
 		m.AttachMachines(p.cluster.Directory, p.replicas.Holding)
 	}
 	return layers{dispatch.NewHost(clients, p.guard, below), dispatch.NewHost(program, p.guard, below),
-		dispatch.NewHost(routes, p.guard, below),
-		[]io.Closer{p.guard, p.machines, p.seeds, p.relay, p.replicas}}, nil
+		dispatch.NewHost(routes, p.guard, below), closers}, nil
 }
 
 // endDropped ends the views of the machines that were dropped.
@@ -110,7 +114,7 @@ func (p *parts) guardConfig(below core.Service) guard.Config {
 		Service: below, State: first.Access, Machine: first.Contract(), Store: p.store,
 		Directory: p.cluster.Directory, MachineOf: p.contractOf,
 		Dir: c.Dir, Clock: p.clock, Log: c.Log, Issuers: p.issuers, UserOf: c.Development.UserOf,
-		NeedsLogin: c.needsLogin, WhoNeedsLogin: p.whoNeedsLogin,
+		NeedsLogin: c.needsLogin, WhoNeedsLogin: p.whoNeedsLogin, AwaitsInit: p.awaitsInit,
 		UnsignedRoutes: c.Development.UnsignedRoutes, Agreed: p.agreed,
 	}
 }

@@ -53,6 +53,9 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 		p.guard.AddClosed(&s)
 	}
 	p.addDiscovery(&s)
+	if len(s.Groups) > 0 && p.awaitsInit() {
+		s.Groups[0].UnreadyCause, s.Groups[0].Unready = core.UnreadyAwaitsInit, awaitsInitText
+	}
 	for i := range s.Peers {
 		peer := &s.Peers[i]
 		heard := p.records.Heard()[peer.Node]

@@ -34,7 +34,7 @@ type cause struct {
 	// isSymptom means that a finding may not name its reason. It gets the errors that its nodes have
 	// logged as evidence.
 	isSymptom bool
-	// needsCluster means that the finding forming takes its place while the cluster is forming.
+	// needsCluster means that the finding forming or waiting takes its place in a new cluster.
 	needsCluster bool
 }
 

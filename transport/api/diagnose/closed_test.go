@@ -14,6 +14,15 @@ func closeNode(n *Node) {
 	n.Status, n.public, n.Err = nil, n.Status, access.Anonymous()
 }
 
+func TestNodesWithFixedIDsThatAwaitInit(t *testing.T) {
+	checkLinks(t, map[string]linkCase{"all empty": {func(w []Node) {
+		for i := range w {
+			g := &w[i].Status.Groups[0]
+			g.Role, g.Leader, g.UnreadyCause, g.Unready = "follower", 0, core.UnreadyAwaitsInit, "empty"
+		}
+	}, "waiting[1 2 3]", "tidelock node init"}})
+}
+
 func TestAccessControlThatIsOff(t *testing.T) {
 	checkLinks(t, map[string]linkCase{
 		"one closed node": {func(w []Node) { closeNode(&w[2]) },

@@ -77,7 +77,7 @@ func (v *View) Finish(f *Finding) {
 // ownFindings returns the findings about the nodes and the default group.
 func (v *View) ownFindings() []Finding {
 	findings := v.apply(nodeRules)
-	if v.isForming() {
+	if v.isForming() || v.awaitsInit() {
 		return slices.DeleteFunc(findings, func(f Finding) bool { return f.cause().needsCluster })
 	}
 	return append(findings, v.notReady(findings)...)

@@ -8,7 +8,7 @@ type rule func(*View) []Finding
 // nodeRules check the nodes and the default machine. The most severe come first.
 var nodeRules = []rule{
 	startsWithoutRoom, loading, cannotGrow, closedNodes, idleIssuers, refused, notAsked,
-	waitingNodes, forming,
+	waitingNodes, awaitingInit, forming,
 	each((*View).all, olderCopy), each((*View).answered, unconfirmed),
 	besideOldMember, refusedRaise,
 	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,

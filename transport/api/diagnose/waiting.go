@@ -17,7 +17,7 @@ const foundingVoters = 3
 var causeWaiting = declareCause(cause{
 	name: "waiting", severity: errorOrWarning, subject: subjectMembers,
 	page:    "docs/operate/deploy.md#empty-volumes",
-	meaning: "A node with `--discover` has no data, and has not joined a cluster.",
+	meaning: "A node has no data, and waits to join a cluster, or for `tidelock node init`.",
 })
 
 // waitingNodes detects the nodes that wait for a cluster, in one finding.
@@ -42,6 +42,11 @@ func waitingNodes(v *View) []Finding {
 		f.advise(shareCertificate())
 	case v.waitsFor(core.WaitsForData):
 		v.adviseOnNewData(&f)
+	case v.waitsFor(core.WaitsForName):
+		f.adviseIf(when(ifChosen, nil, "such a node is to join this cluster"), do(actReconfigure,
+			"add its advertised address to the DNS name of --discover, or to that list on its host"))
+		f.adviseIf(when(ifChosen, nil, "it belongs to a separate cluster, as in a drill"),
+			do(actReconfigure, "restart it with a --discover that has only the hosts of that cluster"))
 	case !v.knowsOfData():
 		f.Text = waitCount(len(v.waiting)) + " without data, and no node with data is seen: nothing " +
 			"is served"
@@ -53,6 +58,32 @@ func waitingNodes(v *View) []Finding {
 	default:
 		v.adviseOnLeaderless(&f)
 	}
+	return []Finding{f}
+}
+
+// awaitsInit reports whether all nodes that answer have fixed ids, and wait for init.
+func (v *View) awaitsInit() bool {
+	return len(v.answered()) > 0 && !slices.ContainsFunc(v.answered(), func(r *Replica) bool {
+		return r.Group.UnreadyCause != core.UnreadyAwaitsInit
+	})
+}
+
+// awaitingInit detects nodes with fixed ids of which none has data.
+func awaitingInit(v *View) []Finding {
+	if !v.awaitsInit() {
+		return nil
+	}
+	f := finding(Error, causeWaiting, v.answered(), "%s without data, and no node with data is "+
+		"seen: nothing is served", waitCount(len(v.answered())))
+	f.saw("the data directory is empty on %s", names(v.answered()))
+	if silent := v.silent(); len(silent) > 0 {
+		f.advise(start(ids(silent)...))
+	}
+	f.adviseIf(when(ifChosen, nil, "this cluster has run before"),
+		do(actPutBack, "stop these nodes, mount the volumes that have their data, and start them"))
+	f.adviseIf(when(ifNew, nil, "this is a new cluster, which has never had data"),
+		run("tidelock node init").saying("run this once, on any one host, with the --id and the "+
+			"--config or the flags of its node"))
 	return []Finding{f}
 }
 

@@ -76,7 +76,7 @@ func hasData(c server.Config) bool {
 var flagNames = map[server.Field]string{
 	"ID": "id", "Peers": "peers", "Peers.API": "peer-apis", "Join": "join", "Cluster": "cluster",
 	"Bind": "bind", "Dir": "data", "BasePort": "base-port", "Listen": "listen",
-	"Advertise": "advertise", "Zone": "zone",
+	"Advertise": "advertise", "Zone": "zone", "AutoInit": "auto-init",
 	"APIListen": "api-listen", "APIConnections": "api-connections", "Transports": "transport",
 	"Store": "store", "Tick": "tick", "Heartbeat": "heartbeat", "Election": "election",
 	"Priority": "priority", "ClockDrift": "clock-drift", "SnapshotEntries": "snapshot-entries",

@@ -44,6 +44,11 @@ func identityFlags() []cli.Flag {
 		text("discover", "", "none", "find id and peers by a DNS name with several addresses, or a "+
 			"`LIST` of host[:port]; the port is 9000 by default"),
 		&cli.BoolFlag{
+			Name: "auto-init", EnvVars: variable("auto-init"),
+			Usage: "with --id: form a new cluster without init whenever the data directories are empty, " +
+				"as on loopback",
+		},
+		&cli.BoolFlag{
 			Name: "learner", EnvVars: variable("learner"),
 			Usage: "with --discover: never become a voter automatically",
 		},

@@ -19,19 +19,20 @@ import (
 // initTimeout is the default time limit of init.
 const initTimeout = time.Minute
 
-// initCommand returns the command that forms a cluster of the nodes that wait with --discover.
+// initCommand returns the command that forms a cluster of the nodes that wait.
 func (o Options) initCommand() *cli.Command {
 	return &cli.Command{
-		Name: "init", Usage: "form a new cluster of the nodes that wait with --discover",
+		Name: "init", Usage: "form a new cluster of the nodes that wait without data",
 		Description: "Run it once, on any one host, with the configuration of the node there. It\n" +
-			"refuses unless at least three nodes wait, every address answers, and no node has\n" +
-			"data. It returns when the cluster serves clients.\n\n" +
+			"refuses unless every address answers and no node has data. With --discover, at\n" +
+			"least three nodes must wait. It returns when the cluster serves clients.\n\n" +
 			"If other hosts reach the nodes, it adds the user admin, saves a token of that user,\n" +
 			"and turns access control on. It does not with --insecure or --api.tls.mode mutual\n" +
 			"on the nodes.\n\n" +
 			"Never run it from a start script: nodes whose volumes are not mounted look like new\n" +
 			"ones. To begin with a backup, run tidelock restore in its place.\n\n" +
 			"  tidelock node init --config tidelock.ini\n" +
+			"  tidelock node init --config config.ini --id 1\n" +
 			"  tidelock node init --discover 127.0.0.1,127.0.0.2,127.0.0.3",
 		Flags: append(Flags(), program.OutputFlag(), &cli.DurationFlag{
 			Name: "timeout", Value: initTimeout, Usage: "`TIME` to wait for the cluster to form",

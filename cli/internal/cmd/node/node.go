@@ -94,6 +94,7 @@ func (o Options) config(c *settings) (server.Config, error) {
 		APIs:       apis(c.Context),
 		APITLS:     tlsflags.API(c.Context), Insecure: c.Bool("insecure"),
 		PeerTLS: tlsflags.Peers(c.Context), CheckFiles: c.Duration("check-files"),
+		AutoInit: c.Bool("auto-init"),
 	}
 	if err := cmp.Or(c.addDiscovery(&config), checkUnusedTLS(c.Context, config)); err != nil {
 		return config, err

@@ -134,7 +134,7 @@ func (o options) planFor(c *cli.Context, last settings) (p plan, err error) {
 	p.routes = first.Routes.Listen
 	var configs []server.Config
 	for _, id := range ids {
-		words := slices.Concat([]string{fmt.Sprint("--id=", id)}, data(id), common)
+		words := slices.Concat([]string{fmt.Sprint("--id=", id), "--auto-init"}, data(id), common)
 		if !isListed && len(ids) > 1 {
 			words = append(words, "--peers="+others(ids, id))
 		}

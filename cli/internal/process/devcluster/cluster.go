@@ -222,7 +222,7 @@ func (c *Cluster) Restart(id core.NodeID) (err error) {
 		}
 	}
 	config := server.Config{
-		ID: id, Cluster: "dev", Dir: filepath.Join(c.dir, fmt.Sprint("node", id)),
+		ID: id, AutoInit: true, Cluster: "dev", Dir: filepath.Join(c.dir, fmt.Sprint("node", id)),
 		Listen: c.peerAddress(id), APIListen: net.JoinHostPort(c.config.Bind, c.port(id)),
 		Transports: []server.Plugin{c.config.Transport}, Store: c.config.Store,
 		Machine:  with(c.config.Machine, "script", c.config.Script),

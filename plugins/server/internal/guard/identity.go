@@ -146,6 +146,11 @@ func (b *batch) isRecovery(from *core.Credentials) bool {
 		[]byte(nodedir.RecoverySecret(from.Token)), []byte(nodedir.RecoverySecret(b.recovery))) == 1
 }
 
+// IsRecovery reports whether a client has sent the recovery token. It reads the disk.
+func (g *Guard) IsRecovery(from *core.Credentials) bool {
+	return (&batch{recovery: g.recoveryToken()}).isRecovery(from)
+}
+
 // recoveryToken returns the recovery token in the data directory, or an empty string.
 func (g *Guard) recoveryToken() string {
 	token, err := nodedir.ReadRecoveryToken(vfs.OS(), g.config.Dir, g.config.Clock.Wall())
