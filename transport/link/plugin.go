@@ -46,8 +46,7 @@ func (o Options) Validate() error {
 }
 
 // Plugin converts a transport's Open for plugins.RegisterTransport. If the options ask for TLS, it
-// refuses a transport that has dropped Config.TLS, unless that has its own Config.Listener, which
-// may encrypt. It logs a warning in that case, and if the transport has made TLS optional.
+// refuses a transport that has dropped Config.TLS, or has made it optional.
 func Plugin(
 	open func(Config, core.Inbox) (*Transport, error),
 ) func(plugins.Env, Options) (core.Transport, error) {
@@ -63,18 +62,11 @@ func Plugin(
 		if err != nil {
 			return nil, err
 		}
-		switch {
-		case !o.tls().Enabled():
-		case t.identity == nil && t.config.Listener == nil:
-			return nil, errors.Join(errors.New("TLS between nodes is set, but the plugin would run "+
-				"without TLS: it must pass Config.TLS and Config.TLSMode on to link.Open"), t.Close())
-		case t.identity == nil:
-			e.Log.Warn("TLS between nodes is set, but the transport plugin has dropped it: unless the " +
-				"plugin encrypts by itself, nodes talk in clear and are not authenticated; it must pass " +
-				"Config.TLS and Config.TLSMode on to link.Open")
-		case t.config.TLSMode == secure.Optional && o.tls().Mode != secure.Optional:
-			e.Log.Warn("TLS between nodes is required, but the transport plugin has made it optional: " +
-				"this node accepts nodes without TLS; the plugin must pass Config.TLSMode on to link.Open")
+		isWeaker := t.identity == nil ||
+			t.config.TLSMode == secure.Optional && o.tls().Mode != secure.Optional
+		if o.tls().Enabled() && isWeaker {
+			return nil, errors.Join(errors.New("TLS between nodes is set, but the plugin would accept "+
+				"nodes without TLS: it must pass Config.TLS and Config.TLSMode on to link.Open"), t.Close())
 		}
 		return t, nil
 	}

@@ -1,7 +1,6 @@
 package link_test
 
 import (
-	"log/slog"
 	"net"
 	"strings"
 	"testing"
@@ -36,7 +35,7 @@ func TestPluginThatDropsTLSDoesNotOpen(t *testing.T) {
 	}
 }
 
-func TestPluginThatWeakensTLSIsLogged(t *testing.T) {
+func TestPluginThatWeakensTLSDoesNotOpen(t *testing.T) {
 	authority, err := securetest.New(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -48,13 +47,13 @@ func TestPluginThatWeakensTLSIsLogged(t *testing.T) {
 	for name, c := range map[string]struct {
 		asked, passed secure.Mode
 		files         secure.Files
-		want          string
+		isRefused     bool
 	}{
-		"dropped":   {want: "unless the plugin encrypts"},
-		"weakened":  {"", secure.Optional, files, "accepts nodes without TLS"},
+		"dropped":   {isRefused: true},
+		"weakened":  {"", secure.Optional, files, true},
 		"unchanged": {files: files},
-		"optional":  {secure.Optional, secure.Optional, files, ""},
-		"stricter":  {secure.Optional, "", files, ""},
+		"optional":  {secure.Optional, secure.Optional, files, false},
+		"stricter":  {secure.Optional, "", files, false},
 	} {
 		open := link.Plugin(func(config link.Config, inbox core.Inbox) (_ *link.Transport, err error) {
 			if config.Listener, err = net.Listen("tcp", config.Listen); err != nil {
@@ -63,19 +62,16 @@ func TestPluginThatWeakensTLSIsLogged(t *testing.T) {
 			config.TLS, config.TLSMode, config.Logger = c.files, c.passed, nil
 			return openLines(config, inbox)
 		})
-		var log strings.Builder
 		opened, err := open(plugins.Env{
 			Node: 1, Cluster: 7, Listen: "127.0.0.1:0", Inbox: recorder{}, Clients: new(plugins.Clients),
-			Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})),
 		}, link.Options{
 			TLSCert: files.Cert, TLSKey: files.Key, TLSCA: files.CA, TLSMode: string(c.asked),
 		})
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+		if err == nil {
+			opened.Close()
 		}
-		opened.Close()
-		if got := log.String(); !strings.Contains(got, c.want) || c.want == "" && got != "" {
-			t.Errorf("%s: logged %q, want %q", name, got, c.want)
+		if (err != nil) != c.isRefused || err != nil && !strings.Contains(err.Error(), "without TLS") {
+			t.Errorf("%s: got %v, want a refusal: %t", name, err, c.isRefused)
 		}
 	}
 }
