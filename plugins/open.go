@@ -15,7 +15,7 @@ import (
 // Env is what a plugin gets from its node. Inbox and Verifier are only set for transports.
 //
 // A machine must keep no state in Dir, because its state is rebuilt at every start; see
-// core.StateMachine. A node that starts warns of files that a machine has left, and deletes none.
+// core.StateMachine. A node does not start while a machine has files there, and deletes none.
 type Env struct {
 	Node    core.NodeID
 	Cluster core.ClusterID

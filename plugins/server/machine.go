@@ -35,7 +35,8 @@ func (c Config) openMachine() (core.StateMachine, error) {
 }
 
 // prepareMachineDir gives a machine in Go a directory of its own, unless it may have files in dir,
-// the result of machineDir before the store was opened. It warns of such files.
+// the result of machineDir before the store was opened. It refuses such files: the state is rebuilt
+// from the snapshot and the log, so a state in files would get commands twice.
 func prepareMachineDir(c Config, dir string, store core.Store) error {
 	owner, knowsFiles := store.(core.OwningStore)
 	isShared := dir == c.storeDir()
@@ -47,11 +48,9 @@ func prepareMachineDir(c Config, dir string, store core.Store) error {
 	for _, f := range files {
 		isOfStore := isShared && owner.OwnsFile(f.Name())
 		if !isOfStore && !vfs.IsIncidental(f.Name()) {
-			c.Log.Warn(fmt.Sprintf("machine %s has left files in Env.Dir, such as %s. Its state is "+
-				"rebuilt from the snapshot and the log at every start, so state in files gets commands "+
-				"twice. Keep the state in memory, and remove that file by hand", c.Machine.Name,
-				filepath.Join(dir, f.Name())), "part", "machine")
-			return nil
+			return mismatch("Machine", "machine %s has left files in Env.Dir, such as %s, and a state in "+
+				"files would get commands twice; keep the state in memory, and move those files away",
+				c.Machine.Name, filepath.Join(dir, f.Name()))
 		}
 	}
 	if err := c.fs().MkdirAll(nodedir.Machine(c.Dir)); err != nil {

@@ -155,63 +155,40 @@ func closeStuck(t *testing.T, machine, function, want string) {
 	}
 }
 
-func TestFilesOfAMachineAreReportedAndKept(t *testing.T) {
-	for machine, command := range map[string]string{"filing": "write", "spec": "tick", "lua": "incr"} {
+func TestFilesOfAMachineAreRefusedAndKept(t *testing.T) {
+	for machine, call := range map[string]string{"filing": "write", "spec": "tick"} {
 		c := aloneWith(t.TempDir(), machine)
-		for start := range 2 {
-			n := must(Start(t.Context(), c))
-			var args []any
-			if machine == "lua" {
-				args = append(args, "n")
+		c.Store.Name = "wal"
+		n := must(Start(t.Context(), c))
+		must(n.Call(t.Context(), call))
+		must(0, n.Close())
+		if machine == "filing" {
+			_, err := Start(t.Context(), c)
+			left := must(os.ReadDir(c.machineDir()))
+			if err == nil || !strings.Contains(err.Error(), c.machineDir()) || len(left) != 1 {
+				t.Fatalf("got %v and the files %v, want a refusal, and one file", err, left)
 			}
-			must(n.Call(t.Context(), command, args...))
-			why := whyOf(n)
-			if err := n.Close(); err != nil {
-				t.Fatal(err)
-			}
-			if want := machine == "filing" && start > 0; strings.Contains(why, "has left files") != want {
-				t.Errorf("%s, start %d: got the findings %s", machine, start, why)
-			}
+			must(0, os.Remove(filepath.Join(c.machineDir(), left[0].Name())))
 		}
-	}
-	c := aloneWith(t.TempDir(), "spec")
-	c.Store.Name = "wal"
-	path := filepath.Join(c.machineDir(), "db", "counter")
-	err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600))
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := must(Start(t.Context(), c))
-	must(n.Call(t.Context(), "tick"))
-	why := whyOf(n)
-	_, err = os.Stat(path)
-	if err := errors.Join(err, n.Close()); err != nil || !strings.Contains(why, c.machineDir()) {
-		t.Errorf("got %v and the findings %s, want the file, and a warning", err, why)
+		must(0, must(Start(t.Context(), c)).Close())
 	}
 }
 
-func TestFilesOfAStoreAreNotReported(t *testing.T) {
+func TestFilesOfAStoreAreNotRefused(t *testing.T) {
 	for _, store := range []string{"wal", "bbolt", "pebble"} {
 		c := aloneWith(t.TempDir(), "spec")
 		c.Store, c.SnapshotEntries = Plugin{Name: store}, 2
-		for start := range 3 {
-			if start == 1 { // as in the directory of an earlier release
-				must(0, os.Remove(nodedir.Machine(c.Dir)))
-			} else if start == 2 {
-				must(0, os.Remove(nodedir.Machine(c.Dir)))
-				must(0, os.WriteFile(filepath.Join(c.Dir, store, "counter"), nil, 0o600))
-			}
+		for range 2 {
 			n := must(Start(t.Context(), c))
 			for range 5 {
 				must(n.Call(t.Context(), "tick"))
 			}
-			why := whyOf(n)
-			if err := n.Close(); err != nil || strings.Contains(why, "has left files") != (start == 2) {
-				t.Errorf("%s, start %d: got %v and the findings %s", store, start, err, why)
-			}
-			if isShared := c.machineDir() == c.storeDir(); isShared != (start == 2) {
-				t.Errorf("%s, start %d: the machine has %s", store, start, c.machineDir())
-			}
+			must(0, n.Close())
+			must(0, os.Remove(nodedir.Machine(c.Dir))) // as in the directory of an earlier release
+		}
+		must(0, os.WriteFile(filepath.Join(c.Dir, store, "counter"), nil, 0o600))
+		if _, err := Start(t.Context(), c); err == nil || !strings.Contains(err.Error(), "counter") {
+			t.Errorf("%s: got %v, want a refusal of the file", store, err)
 		}
 	}
 }
