@@ -128,7 +128,7 @@ func (p *parser) line(ctx context.Context, session *connect.Session, text string
 		if kind == "query" {
 			call = connect.Query(rest[0])
 		}
-		return calltext.Try(p.options.Err, call, rest[1:],
+		return calltext.Try(call, rest[1:],
 			func() (core.Description, error) { return describe.Fetch(ctx, p.options) },
 			func(c connect.Call) error { return session.Call(ctx, c) })
 	}

@@ -100,15 +100,12 @@ func action(env connect.Env, call func(string, ...any) connect.Call) cli.ActionF
 func run(ctx context.Context, o Options) error {
 	var kind, verb string // of the function, if the other command has to call it
 	err := o.With(func(s *connect.Session) error {
-		err := calltext.Try(o.Err, o.Call(o.Name), o.Args,
+		if err := checkIntegerKey(ctx, o, s); err != nil {
+			return err
+		}
+		err := calltext.Try(o.Call(o.Name), o.Args,
 			func() (core.Description, error) { return describe.Fetch(ctx, o.Options) },
-			func(c connect.Call) error {
-				err := s.Call(ctx, c)
-				if _, isAnswer := errors.AsType[*core.Failure](err); err == nil || isAnswer {
-					warnOfIntegerKey(ctx, o, s, c)
-				}
-				return err
-			})
+			func(c connect.Call) error { return s.Call(ctx, c) })
 		if kind, verb = otherKind(ctx, o, err); kind == "" {
 			return err
 		}
@@ -144,22 +141,24 @@ var keyFunctions = []string{
 	"put_with", "set_ttl",
 }
 
-// warnOfIntegerKey warns if a call of the machine kv has named an integer, and the string of its
-// digits is a key: tidelock put stores that. The call has been made, so errors do not matter.
-func warnOfIntegerKey(ctx context.Context, o Options, s *connect.Session, c connect.Call) {
-	if len(c.Args) == 0 || !slices.Contains(keyFunctions, c.Name) {
-		return
+// checkIntegerKey refuses a call of the machine kv that names an integer, if the string of its
+// digits is a key: tidelock put stores that. If it cannot tell, the call reports the cause, or its
+// user may not read that key.
+func checkIntegerKey(ctx context.Context, o Options, s *connect.Session) error {
+	if len(o.Args) == 0 || !slices.Contains(keyFunctions, o.Name) {
+		return nil
 	}
 	word := o.Args[0]
-	if _, err := strconv.ParseInt(word, 10, 64); err != nil || c.Args[0] == word {
-		return
+	if n, err := strconv.ParseInt(word, 10, 54); err != nil || strconv.FormatInt(n, 10) != word {
+		return nil
 	}
 	if d, err := describe.Fetch(ctx, o.Options); err != nil || d.Name != "kv" {
-		return
+		return nil
 	}
 	query, _ := scripting.EncodeCall("has", word)
-	if has, _, _ := s.Ask(ctx, core.RequestQuery, query); has == true {
-		quote.Fprintf(o.Err, "warning: %s names an integer key; for the key of put %[1]s, write "+
-			"'\"%[1]s\"'\n", word)
+	if has, _, _ := s.Ask(ctx, core.RequestQuery, query); has != true {
+		return nil
 	}
+	return exit.Usagef("%s names an integer key, but the text %[1]s is a key too; write '\"%[1]s\"' "+
+		"for the text, as tidelock put stores it, or %[1]s.0 for the integer", word)
 }

@@ -119,18 +119,17 @@ func TestQuery(t *testing.T) {
 	}
 }
 
-func TestIntegerKeyBesideItsStringGetsAWarning(t *testing.T) {
+func TestIntegerKeyBesideItsStringIsRefused(t *testing.T) {
 	cluster := connecttest.Running(t, scripting.Default())
-	for _, c := range []struct {
-		line  string
-		warns bool
-	}{
-		{`call put "42" 7`, false}, {`call incr "42"`, false}, {"call incr 43", false},
-		{"call incr 42", true}, {"call cas 42 5 6", true},
+	for _, c := range []struct{ line, want string }{ // want is empty for a refusal
+		{"call incr 42", "1 "}, {`call put "42" 7`, "OK"}, {"call incr 43", "1 "},
+		{"call incr 42", ""}, {"call cas 42 1 6", ""},
+		{`call incr "42"`, "8 "}, {"call incr 42.0", "2 "},
 	} {
 		got := cluster.Run(t, New, "", strings.Fields(c.line)...)
-		if strings.Contains(got.Err, `write '"42"'`) != c.warns || !c.warns && got.Err != "" {
-			t.Errorf("%s: got %+v", c.line, got)
+		if strings.Contains(got.Out, "or 42.0 for the integer") != (c.want == "") ||
+			!strings.HasPrefix(got.Out, c.want) {
+			t.Errorf("%s: got %+v, want %q", c.line, got, c.want)
 		}
 	}
 }

@@ -196,7 +196,7 @@ func printLostKeys(w io.Writer, lost []scripting.LostKeys) error {
 
 // ask runs the query and prints its result.
 func (p *replayed) ask(o Options) error {
-	return calltext.Try(o.Err, connect.Query(o.Query), o.Args, p.description,
+	return calltext.Try(connect.Query(o.Query), o.Args, p.description,
 		func(c connect.Call) error { return p.query(o, c) })
 }
 

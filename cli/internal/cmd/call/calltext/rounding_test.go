@@ -6,33 +6,26 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-func TestTryWarnsOfRoundedNumbers(t *testing.T) {
+func TestNumberThatWouldBeRoundedIsNotSent(t *testing.T) {
 	const long = "1234567890123456.78"
-	try := func(word string, answer error) string {
-		var stderr strings.Builder
-		_ = Try(&stderr, connect.Command("pay"), []string{"ann", word},
-			func() (core.Description, error) { return core.Description{}, nil },
-			func(connect.Call) error { return answer })
-		return stderr.String()
-	}
-	want := "warning: argument 2 is rounded to the number 1234567890123456.8; to pass all its " +
-		`digits as a string, write '"` + long + `"'` + "\n"
-	if got := try(long, nil); got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-	if got := try(long, &core.Failure{Code: scripting.BadArguments}); got != "" {
-		t.Errorf("a refused call: got %q", got)
-	}
-	for word, warns := range map[string]bool{
-		"-1234567890123456.01": true, "0.12345678901234567891": true,
+	for word, isRefused := range map[string]bool{
+		long: true, "-1234567890123456.01": true, "0.12345678901234567891": true,
+		"90071992547409.93": true, "0.10000000000000001": false,
 		"10.50": false, "0.1": false, "-0.0": false, "1200": false, "1.50E3": false, "inf": false,
 		"9007199254740992": false, `"` + long + `"`: false, "+" + long: false, "null": false,
 	} {
-		if got := try(word, nil); (got != "") != warns {
-			t.Errorf("%s: got %q, want a warning: %t", word, got, warns)
+		var isSent bool
+		err := Try(connect.Command("pay"), []string{"ann", word},
+			func() (core.Description, error) { return core.Description{}, nil },
+			func(connect.Call) error { isSent = true; return nil })
+		if isSent == isRefused || isRefused && !strings.Contains(err.Error(), `write '"`+word) {
+			t.Errorf("%s: got %v, want a refusal: %t", word, err, isRefused)
+		}
+		_, err = FromWords([]string{"call", "pay", word}, core.Description{})
+		if (err != nil) != isRefused {
+			t.Errorf("%s in a line: got %v, want a refusal: %t", word, err, isRefused)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package calltext
 
 import (
 	"errors"
-	"io"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/describe"
@@ -44,6 +43,9 @@ func FromWords(list []string, d core.Description, otherNames ...string) (connect
 	}
 	f, _ := d.Find(list[0], isQuery)
 	args, err := connect.Literals(quoteStrings(f, list[1:]))
+	if err == nil {
+		err = checkDigits(list[1:], args)
+	}
 	if isQuery {
 		return connect.Query(list[0], args...), err
 	}
@@ -52,21 +54,21 @@ func FromWords(list []string, d core.Description, otherNames ...string) (connect
 
 // Try passes a call with the words as its arguments to do. It reads them as connect.Literals does.
 // If that reading is refused, it calls describe, and tries once more if the types of the parameters
-// give another reading, as in FromWords. A refused call has changed nothing. Try warns on
-// stderr of the numbers that were sent rounded, unless the call was refused.
+// give another reading, as in FromWords. A refused call has changed nothing.
 func Try(
-	stderr io.Writer, c connect.Call, list []string, describe func() (core.Description, error),
+	c connect.Call, list []string, describe func() (core.Description, error),
 	do func(connect.Call) error,
 ) (err error) {
-	defer func() {
-		if !isRefused(err) {
-			warnOfRounding(stderr, list, c.Args)
+	send := func() error {
+		if err := checkDigits(list, c.Args); err != nil {
+			return err
 		}
-	}()
+		return do(c)
+	}
 	if c.Args, err = connect.Literals(list); err != nil {
 		return err // such as invalid base64, which was not meant as text
 	}
-	if err = do(c); !isRefused(err) || len(list) == 0 {
+	if err = send(); !isRefused(err) || len(list) == 0 {
 		return err
 	}
 	d, describeErr := describe()
@@ -78,7 +80,7 @@ func Try(
 	if c.Args, err = connect.Literals(typed); err != nil {
 		return err
 	}
-	return do(c)
+	return send()
 }
 
 // isRefused reports whether an error is about the arguments of a call.
