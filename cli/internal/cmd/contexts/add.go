@@ -17,7 +17,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // namePattern matches the name of a context.
@@ -30,9 +29,9 @@ func newAdd(env connect.Env) *cli.Command {
 			"saved. Files are saved as absolute paths. A secret from standard input is stored in a\n"+
 			"file that only you can read.\n\n"+
 			"With --force, it changes the given settings of an existing context, and keeps the\n"+
-			"others. An empty value clears a setting, and --tls=false all those of TLS. If all\n"+
-			"endpoints are new, --cluster is cleared. If the context names a machine, --force needs\n"+
-			"--on-machine: the same name, another one, or default.\n\n"+
+			"others. An empty value clears a setting, and --tls=false all those of TLS. If the\n"+
+			"context names a machine, --force needs --on-machine: the same name, another one, or\n"+
+			"default.\n\n"+
 			"  tidelock context add prod --endpoints a:8101,b:8102,c:8103 --tls.ca ca.pem --use\n"+
 			"  tidelock context add prod --endpoints a:8101,b:8102,d:8104 --force\n"+
 			"  tidelock context add ci --endpoints a:8101 --token-stdin < token\n"+
@@ -78,7 +77,6 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 		return nil, exit.Mark(err, exit.ErrUsage)
 	}
 	var kept []string
-	var cleared string // the name of the old context's cluster, if it has gone with the endpoints
 	result, err := change(path, name, func(all *connect.Contexts) error {
 		old, exists := all.ByName[name]
 		namesMachine := old.Machine != "" && old.Machine != core.DefaultMachine
@@ -91,9 +89,6 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 				"machine, or --%[3]s %s", name, old.Machine, args.OnMachine, core.DefaultMachine)
 		}
 		kept = inherit(c, &x, old)
-		if x.Cluster == "" && !c.IsSet("cluster") {
-			cleared = old.Cluster
-		}
 		all.ByName[name] = x
 		if c.Bool("use") {
 			all.Current = name
@@ -103,16 +98,12 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 	if err == nil && len(kept) > 0 {
 		fmt.Fprintf(s.Err, "kept from before: %s\n", strings.Join(kept, ", "))
 	}
-	if err == nil && cleared != "" {
-		quote.Fprintf(s.Err, "warning: all endpoints are new, so the context now accepts any cluster "+
-			"there; to keep the check, repeat with --cluster %s\n", quote.Shell(cleared))
-	}
 	return result, err
 }
 
 // inherit gives x the settings of old that the command line leaves open, and returns their names.
 // Settings that only work together, such as a user and its password, are kept or replaced together.
-// The name of the cluster goes with its endpoints. The machine is never inherited.
+// The machine is never inherited.
 func inherit(c *cli.Context, x *connect.Context, old connect.Context) (kept []string) {
 	keep := func(name string, to *string, from string, flags ...string) {
 		if from != "" && !slices.ContainsFunc(flags, c.IsSet) {
@@ -120,9 +111,7 @@ func inherit(c *cli.Context, x *connect.Context, old connect.Context) (kept []st
 		}
 	}
 	keep("endpoints", &x.Endpoints, old.Endpoints, "endpoints")
-	if old.Endpoints == "" || x.SharesAddress(old) {
-		keep("cluster", &x.Cluster, old.Cluster, "cluster")
-	}
+	keep("cluster", &x.Cluster, old.Cluster, "cluster")
 	if !c.IsSet("tls") || x.TLS {
 		if old.TLS && !x.TLS {
 			x.TLS, kept = true, append(kept, "tls")

@@ -180,17 +180,14 @@ func TestChangeOfAContextWithAMachineMustNameTheMachine(t *testing.T) {
 	h.run("context add job --force", 0, "OK")
 }
 
-func TestNameOfTheClusterGoesWithItsEndpoints(t *testing.T) {
+func TestNameOfTheClusterOutlastsItsEndpoints(t *testing.T) {
 	h := newHost(t)
 	for flags, want := range map[string]string{
-		"--token-stdin": "old", "--endpoints 2=b:1,c:1": "old", "--endpoints c:1": "",
-		"--endpoints c:1 --cluster new": "new",
+		"--token-stdin": "old", "--endpoints 2=b:1,c:1": "old", "--endpoints c:1": "old",
+		"--endpoints c:1 --cluster new": "new", "--endpoints c:1 --cluster=": "",
 	} {
 		h.run("context add a --endpoints a:1,b:1 --cluster old --force", 0, "OK")
-		out := h.run("context add a --force "+flags, 0, "OK")
-		if warns := strings.Contains(out, "repeat with --cluster old"); warns != (want == "") {
-			t.Errorf("%s: got %s, want a warning only if the name is cleared", flags, out)
-		}
+		h.run("context add a --force "+flags, 0, "OK")
 		if all, err := connect.ReadContexts(h.files.Contexts); all.ByName["a"].Cluster != want {
 			t.Errorf("%s: got %v, %v, want the cluster %q", flags, all, err, want)
 		}
