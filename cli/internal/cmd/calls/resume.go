@@ -13,7 +13,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -82,7 +81,7 @@ func (r *resumer) resume(
 		for i := 0; err == nil && i < len(found); i++ {
 			err = found[i].check(ctx, o, own.name, sentIn)
 		}
-		if err = refusal(o, err); err != nil {
+		if err = refusal(err); err != nil {
 			return true, err
 		}
 	}
@@ -109,12 +108,11 @@ func (r *resumer) split(name string, h core.History) (own member, others []membe
 	return own, others, err
 }
 
-// refusal returns the error of a resume whose check of the relatives has ended with err. A user who
-// may not see the other machines gets a warning.
-func refusal(o connect.Options, err error) error {
+// refusal returns the error of a resume whose check of the relatives has ended with err.
+func refusal(err error) error {
 	if core.IsDenied(err) {
-		quote.Fprintf(o.Err, "warning: whether the original runs in this cluster is unknown: %v\n", err)
-		return nil
+		return connect.Summarize(err, "this user cannot see whether the original runs in this cluster, "+
+			"so nothing was resumed; if it does not, add --force")
 	}
 	if f, ok := errors.AsType[*core.Failure](err); err == nil || ok && f.Code == codeOriginalRuns {
 		return err
