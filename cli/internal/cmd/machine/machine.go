@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/input/scriptfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -219,6 +220,9 @@ func newDrop(env connect.Env) *cli.Command {
 		}, &cli.BoolFlag{
 			Name: "unrestored", DisableDefaultText: true,
 			Usage: "stop waiting for the restore of the machine, and free its name",
+		}, &cli.BoolFlag{
+			Name: "force", DisableDefaultText: true,
+			Usage: "drop it although grants name it; they then open the next machine of that name",
 		}),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, o connect.Options) error {
 			name := c.Args().First()
@@ -232,6 +236,11 @@ func newDrop(env connect.Env) *cli.Command {
 				return exit.Usagef("drop deletes all data of machine %s; add --confirm %[1]s", name)
 			}
 			return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
+				if !c.Bool("force") {
+					if err := checkGrants(ctx, o, name); err != nil {
+						return nil, err
+					}
+				}
 				var err error
 				began := time.Now()
 				if c.Bool("unrestored") {
@@ -243,31 +252,35 @@ func newDrop(env connect.Env) *cli.Command {
 					return nil, err
 				}
 				reportBackups(ctx, o.Err, to, name, began)
-				warnOfGrants(ctx, o, name)
 				return dropped{name}, nil
 			})
 		}),
 	}
 }
 
-// grantsWait bounds the request for the users after a drop.
-const grantsWait = 2 * time.Second
-
-// warnOfGrants names the grants for exactly one name, which would open the next machine that gets
-// it. Whoever may not list the users could not revoke them either, and gets no warning.
-func warnOfGrants(ctx context.Context, o connect.Options, name string) {
-	ctx, cancel := context.WithTimeout(ctx, grantsWait)
-	defer cancel()
+// checkGrants refuses to free a name that a grant has, because the grant would open the next
+// machine of that name. It passes whoever may not list the users, such as a backend that drops the
+// machines that it has created.
+func checkGrants(ctx context.Context, o connect.Options, name string) error {
 	var users []access.Summary
-	_, _ = o.Access(ctx, access.Request{Users: true}, &users)
+	_, err := o.Access(ctx, access.Request{Users: true}, &users)
+	if err != nil && !core.IsDenied(err) {
+		return err
+	}
+	var held []string
 	for _, u := range users {
 		for _, g := range u.Grants {
 			if g.Machine == name {
-				quote.Fprintf(o.Err, "warning: %s keeps the role %v, also for a later machine of that name; "+
-					"end it with tidelock role revoke\n", u.Name, g)
+				held = append(held, fmt.Sprintf("%v of %s", g, u.Name))
 			}
 		}
 	}
+	if held == nil {
+		return nil
+	}
+	return &core.Failure{Code: "unsafe", Message: fmt.Sprintf("a later machine %s would be open to "+
+		"the roles of this one: %s; end them with tidelock role revoke, or add --force to keep them",
+		name, fleet.Some(held))}
 }
 
 // dropped is the result of drop in JSON.

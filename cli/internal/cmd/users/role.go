@@ -39,7 +39,7 @@ func newRole(env connect.Env) *cli.Command {
 					"  tidelock role grant app read --on 'query:*' --on-machine 'tenant-{tenant}'\n" +
 					"  tidelock role grant app write --on-machine 'room-*' --every-end-user\n" +
 					"  tidelock role grant cron operate --on cluster:backup --on cluster:status",
-				Flags: grantFlags(),
+				Flags: append(grantFlags(), forceFlag()),
 			}, changeRole(access.GrantRole)),
 			command(env, cli.Command{
 				Name: "revoke", Usage: "revoke a role from a user", ArgsUsage: "USER ROLE",
@@ -100,20 +100,38 @@ func refuseEmpty(rule string) func(*cli.Context, []string) error {
 	}
 }
 
-// evalPatterns has the usual patterns that allow the scripts of Redis.
-var evalPatterns = []string{
-	"command:eval", "command:evalsha", "command:eval*", "query:eval_ro", "query:evalsha_ro",
-	"query:eval*",
+// evalPermissions has the permissions that allow the scripts of Redis.
+var evalPermissions = []string{
+	"command:eval", "command:evalsha", "query:eval_ro", "query:evalsha_ro",
+}
+
+// forceFlag is the flag that checkEval reads.
+func forceFlag() cli.Flag {
+	return &cli.BoolFlag{
+		Name: "force", DisableDefaultText: true,
+		Usage: "grant eval, although on a Redis machine its scripts may call every command",
+	}
+}
+
+// checkEval refuses a grant that names some commands or queries, and allows all by a Redis script.
+func checkEval(c *cli.Context, all []access.Grant) error {
+	for _, g := range all {
+		prefix, isPrefix := strings.CutSuffix(g.On, "*")
+		kind, name, _ := strings.Cut(prefix, ":")
+		allows := func(p string) bool { return p == g.On || isPrefix && strings.HasPrefix(p, prefix) }
+		if name != "" && slices.ContainsFunc(evalPermissions, allows) && !c.Bool("force") {
+			return exit.Usagef("on a Redis machine, %s allows every %s, since a script may call any; "+
+				"if that is meant, or the machine is another, add --force", g.On, kind)
+		}
+	}
+	return nil
 }
 
 func changeRole(op access.Op) action {
 	return func(c *cli.Context, o connect.Options) error {
 		all := grants(c, c.Args().Tail())
-		for _, g := range all {
-			if op == access.GrantRole && slices.Contains(evalPatterns, g.On) {
-				quote.Fprintf(o.Err, "warning: on a Redis machine, %s allows every %s, since a script may "+
-					"call any\n", g.On, g.On[:strings.Index(g.On, ":")])
-			}
+		if err := checkEval(c, all); err != nil && op == access.GrantRole {
+			return err
 		}
 		return changeGrants(c.Context, o, access.Change{Op: op, User: c.Args().First(), Grants: all})
 	}

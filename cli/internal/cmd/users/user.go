@@ -35,7 +35,7 @@ func newUser(env connect.Env) *cli.Command {
 					"  tidelock user add shop --role write --no-password",
 				Flags: append(append(passwordFlags(), grantFlags()...), &cli.StringSliceFlag{
 					Name: "role", Usage: "`ROLE` of the user: " + roleNames + "; may be repeated",
-				}),
+				}, forceFlag()),
 			}, withPassword(access.AddUser)),
 			command(env, cli.Command{
 				Name: "list", Usage: "list the users",
@@ -92,7 +92,7 @@ func withPassword(op access.Op) action {
 			return exit.Usagef("--like needs --role provision")
 		}
 		next := access.Change{Op: op, User: c.Args().First(), Grants: grants(c, roles)}
-		err := next.Check()
+		err := cmp.Or(next.Check(), checkEval(c, next.Grants))
 		if err == nil {
 			next.Password, err = newPassword(c, o)
 		}

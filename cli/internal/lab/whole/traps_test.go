@@ -45,7 +45,9 @@ func TestWhyWarnsOfWhatEndUsersMayDo(t *testing.T) {
 			}
 		}
 		y.says("root", "1", "role grant app read --on-machine chat", "OK")
-		y.says("root", "1", "machine drop chat --confirm chat", "app keeps the role read@chat")
+		y.says("root", "1", "machine drop chat --confirm chat", "read@chat of app; end them")
+		y.says("root", "1", "call say --on-machine chat", "OK")
+		y.says("root", "1", "machine drop chat --confirm chat --force", "OK")
 	})
 }
 
@@ -71,11 +73,26 @@ func TestWhyWarnsOfATokenInTheLastQuarterOfItsLifetime(t *testing.T) {
 	})
 }
 
+func TestForcedRemovalIsRefusedIfItCannotCheckTheMachines(t *testing.T) {
+	withFleet(t, 3, nil, func(_ *testing.T, f *fleet) {
+		y := guarded(f)
+		y.addUser("ops", "--role operate --on cluster:change")
+		y.says("ops", "123", "cluster remove 3 --force", "also has the permission cluster:status")
+		y.says("root", "123", "role grant ops operate --on cluster:status", "OK")
+		y.Pass(time.Second)
+		y.says("ops", "123", "cluster remove 3 --force", "OK")
+	})
+}
+
 func TestCommandsWarnOfWhatUsersGain(t *testing.T) {
 	withFleet(t, 1, nil, func(t *testing.T, f *fleet) {
 		y := guarded(f)
 		y.says("root", "1", "user add job --no-password", "OK")
 		y.says("root", "1", "role grant job write --on command:eval", "allows every command")
+		y.says("root", "1", "role grant job write --on command:ev*", "allows every command")
+		y.says("root", "1", "user add two --no-password --role read --on query:eval_ro", "every query")
+		y.says("root", "1", "role grant job write --on command:eval --force", "OK")
+		y.says("root", "1", "role revoke job write --on command:eval", "OK")
 		var out strings.Builder
 		s := program.Streams{Out: &out, Err: &out}
 		program.Run(t.Context(), s, restore.New(s), []string{

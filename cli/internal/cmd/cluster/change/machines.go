@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -26,8 +27,8 @@ func checkCutOff(ctx context.Context, o Options) error {
 	})
 	switch {
 	case core.IsDenied(err):
-		quote.Fprintf(o.Err, "warning: machines on nodes that are cut off were not checked: %v\n", err)
-		return nil
+		return connect.Summarize(err, "a forced removal must check the machines of the cluster; run it "+
+			"as a user who also has the permission cluster:status")
 	case err != nil || len(d.Groups) == 0:
 		return err
 	}
