@@ -129,11 +129,9 @@ func checkPlugins(c Config) error {
 	if err := c.APITLS.Validate(); err != nil {
 		return mismatch("APITLS", "TLS for clients: %w", err)
 	}
-	services, err := c.openServices()
-	if err != nil {
+	if _, err := c.openServices(); err != nil {
 		return err
 	}
-	warnOfHeaders(c.Log, services)
 	hooks, err := c.openWebhooks(node.NewClock())
 	if err != nil {
 		return err

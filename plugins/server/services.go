@@ -2,7 +2,6 @@ package server
 
 import (
 	"crypto/tls"
-	"log/slog"
 	"maps"
 	"slices"
 
@@ -45,11 +44,4 @@ func (c Config) serviceCertificate(asked *tls.CertificateRequestInfo) (*tls.Cert
 		return new(tls.Certificate), nil
 	}
 	return &own, nil
-}
-
-// warnOfHeaders warns of the services whose file of headers has none.
-func warnOfHeaders(log *slog.Logger, services map[string]*outbox.Service) {
-	for _, name := range slices.Sorted(maps.Keys(services)) {
-		services[name].WarnOfHeaders(log, name)
-	}
 }

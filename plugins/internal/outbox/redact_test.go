@@ -75,7 +75,7 @@ func TestAnswersLoseTheCurrentValuesOfTheHeadersFile(t *testing.T) {
 			h.Get("Api-Version"), h.Get("Echo"))
 	}))
 	defer server.Close()
-	path := file(t, "")
+	path := file(t, "X-Key: none")
 	s, err := NewService(Config{
 		URL: server.URL, HeadersFile: path, Allow: []string{"*"}, Headers: []string{"echo"},
 	})

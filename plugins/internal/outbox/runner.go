@@ -293,7 +293,6 @@ func (r *Runner) Send(request Request, done func(Response)) {
 		response := r.services[request.Service].Send(ctx, request)
 		cancel()
 		r.post(func() {
-			r.services[request.Service].WarnOfHeaders(r.log, request.Service)
 			r.logFailure(request, response)
 			done(response)
 		})

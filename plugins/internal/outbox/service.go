@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -71,9 +70,6 @@ type Service struct {
 	url      *url.URL
 	redactor atomic.Pointer[redactor] // see redactorFor
 	*Policy
-
-	lacksHeaders atomic.Bool // Config.HeadersFile had none when it was last read
-	hasWarned    atomic.Bool // of that
 }
 
 // NewService checks a configuration and reads its files. Errors never include their contents or the
@@ -131,15 +127,6 @@ func NewServiceWith(
 // Close closes idle connections.
 func (s *Service) Close() { (&http.Client{Transport: s.client}).CloseIdleConnections() }
 
-// WarnOfHeaders warns if the file of headers had none when it was last read. It does so once, until
-// the file has had some again.
-func (s *Service) WarnOfHeaders(log *slog.Logger, name string) {
-	if lacks := s.lacksHeaders.Load(); !s.hasWarned.Swap(lacks) && lacks {
-		log.Warn("headers_file has no headers, so requests are sent without its credentials",
-			"service", name, "file", s.config.HeadersFile)
-	}
-}
-
 // Send makes one attempt. Only the body of a success can have the address or a key of the service.
 func (s *Service) Send(ctx context.Context, r Request) Response {
 	method, target, body := s.config.Method, s.config.URL, []byte(r.Body)
@@ -195,10 +182,12 @@ func (s *Service) Send(ctx context.Context, r Request) Response {
 func (s *Service) header(r Request, body []byte, now int64) (http.Header, *redactor, error) {
 	h := http.Header{}
 	lines, err := readLines(s.config.HeadersFile)
+	if err == nil && len(lines) == 0 && s.config.HeadersFile != "" {
+		err = fmt.Errorf("%s has no headers; add a line Name: value", s.config.HeadersFile)
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("headers_file: %w", err)
 	}
-	s.lacksHeaders.Store(s.config.HeadersFile != "" && len(lines) == 0)
 	for _, line := range lines {
 		name, text, ok := strings.Cut(line.text, ":")
 		name, text = strings.TrimSpace(name), strings.TrimSpace(text)

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -159,32 +158,25 @@ func TestSwitchOfProtocolsEndsTheAttempt(t *testing.T) {
 	}
 }
 
-func TestEmptiedHeadersFileGetsOneWarning(t *testing.T) {
+func TestNothingIsSentWhileTheHeadersFileIsEmpty(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
-	path := file(t, "# no key yet\n")
+	_, err := NewService(Config{URL: server.URL, HeadersFile: file(t, "# no key yet\n")})
+	if err == nil || !strings.Contains(err.Error(), "has no headers") {
+		t.Errorf("at the start: got %v, want a refusal", err)
+	}
+	path := file(t, "X-Key: a")
 	s, err := NewService(Config{URL: server.URL, HeadersFile: path})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	var log strings.Builder
-	r := NewRunner(1, "", newWorld(t, 1).machine, map[string]*Service{"a": s})
-	r.ctx = t.Context()
-	r.UseLog(slog.New(slog.NewTextHandler(&log, nil)))
-	s.WarnOfHeaders(r.log, "a") // as at the start
-	for _, c := range []struct {
-		text     string
-		warnings int
-	}{{"", 1}, {"X-Key: a", 1}, {"\n", 2}, {"", 2}} {
-		if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {
+	for _, text := range []string{"", "X-Key: b"} {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		r.Send(Request{Service: "a"}, func(Response) {})
-		r.running.Wait()
-		r.events[len(r.events)-1]()
-		if got := strings.Count(log.String(), "has no headers"); got != c.warnings {
-			t.Errorf("after %q: got %d warnings, want %d", c.text, got, c.warnings)
+		if got := s.Send(t.Context(), Request{Service: "a"}); got.IsUnsent != (text == "") {
+			t.Errorf("with %q: got %+v", text, got)
 		}
 	}
 }

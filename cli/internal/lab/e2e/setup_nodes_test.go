@@ -53,7 +53,7 @@ func (c *computer) useListedAddresses(command, rows, id string) {
 func relativePathsJob(s *site) {
 	h := s.voter
 	h.run("sed -i 's|= /etc/tidelock/|= |' %s", configFile).ok()
-	h.run("touch /etc/tidelock/payer.headers").ok()
+	h.run("echo X-Key: a >/etc/tidelock/payer.headers").ok()
 	h.run(`printf '[service.a]\nurl = https://desk\nheaders_file = payer.headers\n' >>%s`,
 		configFile).ok()
 	h.writeBy("raft-client call add $n --on-machine shop")
