@@ -15,6 +15,13 @@ type LogClock struct {
 // nanoseconds: 5 s. Beyond it, entries get the time of the majority.
 const MaxClockError = 5_000_000_000
 
+// IsFreshClock reports whether a voter's clock, of which a report arrived at an instant, still
+// counts. Nobody would notice that the clock of a silent voter has been corrected.
+func IsFreshClock(at, now Instant) bool { return now-at <= freshClockAge }
+
+// freshClockAge is the age up to which the report of a clock counts, in nanoseconds: 3 s.
+const freshClockAge = 3_000_000_000
+
 // logClockSlew: while it is ahead, the time of a log runs 1/logClockSlew slower than the clock.
 const logClockSlew = 10
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -18,6 +19,9 @@ type logClock struct {
 // forward, which could never be undone. With the leader's own clock w, that is w limited to the
 // range from lo to hi.
 //
+// Only the reports count that were fresh when a majority last had reported. So a silent voter drops
+// out, and a leader that hears from too few continues from what they last said.
+//
 // All times are offsets: a wall clock minus the monotonic clock of this node.
 type majorityClock struct {
 	others []peerClock // by the newest reply of each member that reports its clock
@@ -26,13 +30,14 @@ type majorityClock struct {
 	decided bool  // the others that report their clocks are a majority by themselves
 	current bool  // the fields above reflect the newest replies
 
-	agreed    int64 // the leader's clock when it last was within the range
-	hasAgreed bool
+	agreed   int64     // the time on which a majority last agreed
+	agreedIn core.Term // the term in which it did; zero: never
 }
 
 type peerClock struct {
 	id     core.NodeID
 	offset int64
+	at     core.Instant // of the reply
 }
 
 // The bounds of a majorityClock that limit nothing. Adding core.MaxClockError does not overflow.
@@ -86,39 +91,53 @@ func (g *group) agreedWall(now core.Instant, wall int64) int64 {
 		g.compareClocks()
 	}
 	own := wall - int64(now)
+	offset := own
 	switch {
 	case own < c.lo-core.MaxClockError:
-		return c.lo + int64(now)
+		offset = c.lo
 	case own <= c.hi+core.MaxClockError:
-		c.agreed, c.hasAgreed = own, true
-	case c.decided || !c.hasAgreed || own-c.agreed > core.MaxClockError:
-		return c.hi + int64(now)
+	case c.decided || c.agreedIn == 0 || own-c.agreed > core.MaxClockError:
+		offset = c.hi
+	default:
+		return wall
 	}
-	return wall
+	if c.decided || offset == own {
+		c.agreed, c.agreedIn = offset, g.raft.Term()
+	}
+	return offset + int64(now)
 }
 
 // compareClocks sets the range of the majority's time. Voters of earlier versions report no clock;
 // without enough others, the leader's counts as it is.
 func (g *group) compareClocks() {
-	var room [core.MaxMembers]int64
-	offsets, voters := room[:0], 0
+	c := &g.majority
+	var room [core.MaxMembers]peerClock
+	clocks, voters := room[:0], 0
 	for _, m := range g.members().Members {
 		if m.Role&core.Voter == 0 {
 			continue
 		}
 		voters++
-		if i := g.majority.find(m.ID); i >= 0 && m.ID != g.node {
-			offsets = append(offsets, g.majority.others[i].offset)
+		if i := c.find(m.ID); i >= 0 && m.ID != g.node {
+			clocks = append(clocks, c.others[i])
 		}
 	}
-	slices.Sort(offsets)
-	c, n, q := &g.majority, len(offsets), voters/2+1
-	c.lo, c.hi, c.decided, c.current = earliest, latest, n >= q, true
-	if n >= q {
-		c.lo = offsets[n-q]
+	q := voters/2 + 1
+	c.lo, c.hi, c.decided, c.current = earliest, latest, false, true
+	if q == 1 || len(clocks) < q-1 {
+		return
 	}
-	if q > 1 && n >= q-1 {
-		c.hi = offsets[n-q+1]
+	slices.SortFunc(clocks, func(a, b peerClock) int { return cmp.Compare(b.at, a.at) })
+	heard := clocks[q-2].at
+	clocks = slices.DeleteFunc(clocks, func(p peerClock) bool {
+		return !core.IsFreshClock(p.at, heard)
+	})
+	slices.SortFunc(clocks, func(a, b peerClock) int { return cmp.Compare(b.offset, a.offset) })
+	c.hi, c.decided = clocks[q-2].offset, len(clocks) >= q
+	if c.decided {
+		c.lo = clocks[q-1].offset
+	} else if c.agreedIn != 0 && c.agreedIn == g.raft.Term() {
+		c.lo = min(c.agreed, c.hi) // the leader's clock alone does not hold the log back
 	}
 }
 
@@ -126,7 +145,7 @@ func (g *group) compareClocks() {
 func (g *group) recordClock(m *core.Message, now core.Instant) {
 	c, wall := &g.majority, m.Wall()
 	c.current = false
-	clock := peerClock{m.From, wall - int64(now)}
+	clock := peerClock{m.From, wall - int64(now), now}
 	switch i := c.find(m.From); {
 	case i >= 0 && wall != 0:
 		c.others[i] = clock

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -81,9 +82,52 @@ func TestLeaderBesideEarlierVersionsKeepsItsClock(t *testing.T) {
 		m.SetFeatureLevel(core.FeatureLevel3)
 		m.SetWall(c.wall)
 		g.recordClock(&m, 0)
-		g.majority.hasAgreed = false
+		g.majority.agreedIn = 0
 		if got := g.agreedWall(0, 9*day); got != c.want || m.FeatureLevel() != core.FeatureLevel3 {
 			t.Errorf("after node %d: got %d at level %d, want %d", c.from, got, m.FeatureLevel(), c.want)
+		}
+	}
+}
+
+// TestClockOfASilentVoterDoesNotCount runs three voters, of which the first leads.
+func TestClockOfASilentVoterDoesNotCount(t *testing.T) {
+	const day, silent = 24 * 3600e9, 0
+	type clocks [3]int64 // in days
+	for name, c := range map[string]struct {
+		phases []clocks // of 4 s each
+		want   int64
+	}{
+		"a follower jumps too":       {[]clocks{{5, 5, 9}, {5, 5, silent}, {5, 9, silent}}, 5},
+		"the leader jumps too":       {[]clocks{{5, 5, 9}, {5, 5, silent}, {9, 5, silent}}, 5},
+		"a follower falls back too":  {[]clocks{{5, 5, 1}, {5, 5, silent}, {5, 1, silent}}, 5},
+		"the leader falls back too":  {[]clocks{{5, 5, 1}, {5, 5, silent}, {1, 5, silent}}, 5},
+		"the leader stays behind":    {[]clocks{{1, 5, 5}, {1, 5, silent}}, 5},
+		"the leader stays ahead":     {[]clocks{{9, 9, 9}, {9, 5, 5}, {9, 5, silent}}, 5},
+		"the leader is alone":        {[]clocks{{5, 5, 5}, {5, silent, silent}, {9, silent, silent}}, 5},
+		"the other two are set":      {[]clocks{{5, 5, 5}, {5, 5, silent}, {9, 9, silent}}, 9},
+		"the other two are set back": {[]clocks{{9, 9, 9}, {9, 9, silent}, {5, 5, silent}}, 5},
+		"it returns":                 {[]clocks{{5, 5, 9}, {5, 5, silent}, {5, 9, 9}}, 9},
+	} {
+		g := newPool(t, Config{}, 1, 2, 3).lead().engine.byID[core.DefaultGroup]
+		others := slices.DeleteFunc([]core.NodeID{1, 2, 3}, func(id core.NodeID) bool {
+			return id == g.node
+		})
+		now, got := core.Instant(60e9), int64(0)
+		for _, phase := range c.phases {
+			for range 40 {
+				now += 100e6
+				for i, id := range others {
+					if days := phase[i+1]; days != silent {
+						m := core.Message{Kind: core.MsgAppendReply, From: id}
+						m.SetWall(days*day + int64(now))
+						g.recordClock(&m, now)
+					}
+				}
+				got = g.agreedWall(now, phase[0]*day+int64(now)) - int64(now)
+			}
+		}
+		if got != c.want*day {
+			t.Errorf("%s: got day %d, want %d", name, got/day, c.want)
 		}
 	}
 }

@@ -13,10 +13,8 @@ import (
 const (
 	// comparePause is the time between two comparisons, and between two questions to a silent voter.
 	comparePause = 100_000_000
-	// renewAge is the age of a report at which its voter is asked again.
+	// renewAge is the age of a report at which its voter is asked again, while the report is fresh.
 	renewAge = 1_000_000_000
-	// freshAge is the age up to which a report counts.
-	freshAge = 3 * renewAge
 	// maxRoundTrip is how late an answer may be. It also bounds the error of a report.
 	maxRoundTrip = 1_000_000_000
 )
@@ -85,7 +83,7 @@ func (c *AgreedClock) compare(self core.NodeID, voters []core.NodeID) (due []cor
 	now := c.own.Now()
 	own := c.own.Wall() - int64(now)
 	maps.DeleteFunc(c.reports, func(_ core.NodeID, r clockReport) bool {
-		return now-r.at > freshAge || int64(r.at) < c.setAt.Load()
+		return !core.IsFreshClock(r.at, now) || int64(r.at) < c.setAt.Load()
 	})
 	var offsets []int64
 	for _, id := range voters {

@@ -52,7 +52,7 @@ func TestAgreedClockFollowsTheMedianOfTheVoters(t *testing.T) {
 		own := new(wrongClock)
 		agreed := NewAgreedClock(own)
 		for i, r := range c.rounds {
-			own.now, own.minutes = own.now+freshAge+1e9, r.clocks[0]
+			own.now, own.minutes = own.now+4e9, r.clocks[0]
 			for _, id := range agreed.compare(1, c.voters) {
 				if minutes := r.clocks[id-1]; minutes != silent {
 					agreed.record(id, own.wallOf(minutes), own.now, own.now)
