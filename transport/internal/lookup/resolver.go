@@ -34,9 +34,7 @@ var ErrPending = errors.New("no name server has answered yet")
 
 // systemRegistry has the answers of the system's resolver. All clients and transports of a process
 // share them, because many live shorter than a slow lookup.
-var systemRegistry = newResolver(func(ctx context.Context, host string) ([]string, error) {
-	return net.DefaultResolver.LookupHost(ctx, host)
-})
+var systemRegistry = newResolver(askSystem)
 
 // Func returns the addresses of a host, as net.Resolver.LookupHost does.
 type Func = func(ctx context.Context, host string) ([]string, error)
@@ -186,7 +184,7 @@ func (r *Resolver) run(host string, h *record) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
+	if isNotFound(err) {
 		h.addresses = nil
 	} else if err == nil {
 		found = distinct(found[:min(len(found), maxAddresses)])
