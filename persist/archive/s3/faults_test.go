@@ -240,6 +240,36 @@ func TestIncompleteListingIsAnError(t *testing.T) {
 	}
 }
 
+// TestEndpointIsUsedAsGiven has names of Amazon, which the library would replace.
+func TestEndpointIsUsedAsGiven(t *testing.T) {
+	for _, c := range []struct{ host, region, bucket string }{
+		{"s3.eu-west-1.amazonaws.com", "", "backups"},
+		{"s3.eu-west-1.amazonaws.com", "", "our.backups"},
+		{"s3.eu-west-1.amazonaws.com:8080", "", "backups"},
+		{"s3.dualstack.eu-west-1.amazonaws.com", "", "backups"},
+		{"s3.dualstack.eu-west-1.amazonaws.com", "", "our.backups"},
+		{"s3.xx-new-1.amazonaws.com", "", "backups"},
+		{"s3-fips.us-east-2.amazonaws.com", "", "backups"},
+		{"s3.amazonaws.com", "eu-west-1", "backups"},
+	} {
+		inWorld(t, func(w *world) {
+			b, err := s3.New(s3.Config{
+				Endpoint: "http://" + c.host, Region: c.region, Bucket: c.bucket,
+				AccessKey: "key", SecretKey: "secret",
+			})
+			check(w.T, err)
+			w.strike(func(to http.ResponseWriter, _ *http.Request) bool {
+				to.WriteHeader(http.StatusNoContent)
+				return true
+			})
+			check(w.T, b.Delete(w.ctx, "file"))
+			if got, want := w.seen()[0].Host, c.bucket+"."+c.host; got != want {
+				w.Errorf("got %s, want %s", got, want)
+			}
+		})
+	}
+}
+
 // TestLargeFileReachesGoogle has the name of that endpoint, for which the library has other rules.
 func TestLargeFileReachesGoogle(t *testing.T) {
 	inWorld(t, func(w *world) {

@@ -9,6 +9,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,9 +26,12 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/port"
 )
 
+// amazon is the default endpoint. The library replaces it by the dual-stack name of the region.
+const amazon = "https://s3.amazonaws.com"
+
 // Config says where a bucket is.
 type Config struct {
-	Endpoint string // http://host[:port] or https://host[:port]
+	Endpoint string // http://host[:port] or https://host[:port]; default: Amazon S3, in the region
 	Region   string // default: the endpoint is asked
 	Bucket   string // must exist
 	Prefix   string // directory in the bucket; default none
@@ -52,9 +56,10 @@ type Bucket struct {
 // New returns a bucket. It contacts nothing. Errors: ErrNoCredentials, and those for invalid
 // fields.
 func New(c Config) (*Bucket, error) {
-	u, err := url.Parse(c.Endpoint)
+	endpoint := cmp.Or(c.Endpoint, amazon)
+	u, err := url.Parse(endpoint)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" ||
-		!strings.EqualFold(strings.TrimSuffix(c.Endpoint, "/"), u.Scheme+"://"+u.Host) {
+		!strings.EqualFold(strings.TrimSuffix(endpoint, "/"), u.Scheme+"://"+u.Host) {
 		return nil, errors.New("endpoint must be http://host[:port] or https://host[:port]")
 	}
 	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil {
@@ -82,7 +87,20 @@ func New(c Config) (*Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("endpoint: %w", err)
 	}
+	if c.Endpoint != "" {
+		b.keepHost(u.Host)
+	}
 	return b, nil
+}
+
+// keepHost stops the library from replacing a host of Amazon by one of its own table, which a
+// firewall or a private network may not let through. Its only setting for a fixed host is that for
+// acceleration. That does not suit two kinds of bucket, which get the name of their region or zone.
+func (b *Bucket) keepHost(host string) {
+	b.client.SetS3EnableDualstack(strings.Contains(host, "dualstack."))
+	if !strings.Contains(b.name, ".") && !s3utils.IsS3ExpressBucket(b.name) {
+		b.client.SetS3TransferAccelerate(host)
+	}
 }
 
 // Delete implements archive.Bucket.

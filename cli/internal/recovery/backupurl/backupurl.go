@@ -24,12 +24,11 @@ import (
 )
 
 const (
-	defaultEvery    = "1h"
-	defaultKeep     = "30"
-	defaultReach    = 7 * 24 * time.Hour
-	defaultEndpoint = "https://s3.amazonaws.com"
-	defaultLogLag   = 10 * time.Second
-	maxURLBytes     = 2048
+	defaultEvery  = "1h"
+	defaultKeep   = "30"
+	defaultReach  = 7 * 24 * time.Hour
+	defaultLogLag = 10 * time.Second
+	maxURLBytes   = 2048
 )
 
 // parameters has the parameters of each scheme.
@@ -150,8 +149,7 @@ func bucket(u *url.URL, query url.Values, getenv func(string) string) (archive.B
 	env := func(name string) string { return strings.TrimSpace(getenv(name)) }
 	c := s3.Config{
 		Bucket: u.Host, Prefix: u.Path,
-		Endpoint: cmp.Or(query.Get("endpoint"), env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"),
-			defaultEndpoint),
+		Endpoint:  cmp.Or(query.Get("endpoint"), env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL")),
 		Region:    cmp.Or(query.Get("region"), env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
 		AccessKey: env("AWS_ACCESS_KEY_ID"), SecretKey: env("AWS_SECRET_ACCESS_KEY"),
 		SessionToken: env("AWS_SESSION_TOKEN"),
