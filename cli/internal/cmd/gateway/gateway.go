@@ -83,6 +83,7 @@ func unattended(s program.Streams, c *cli.Context) error {
 	if err == nil {
 		return nil
 	}
+	err = exit.Restartable(err)
 	program.Report(queue, c, err)
 	return exit.Reported(err)
 }

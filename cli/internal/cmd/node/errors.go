@@ -3,13 +3,10 @@ package node
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
@@ -51,25 +48,6 @@ func ExitError(err error) error {
 		return exit.Mark(err, exit.ErrRefused)
 	}
 	return err
-}
-
-// restartable gives exit.Failed to the error of a node with data that lacks a file, such as a
-// certificate. The file may be mounted late, and systemd does not restart a node after exit.Usage.
-func restartable(err error, c server.Config) error {
-	if exit.Of(err) == exit.Usage && errors.Is(err, fs.ErrNotExist) && hasData(c) {
-		return exit.WithCode(err, exit.Failed)
-	}
-	return err
-}
-
-// hasData reports whether a node has a data directory. Without an id, that may be in its data path.
-func hasData(c server.Config) bool {
-	c, _ = c.Complete() // it sets Dir before it reads any file
-	has := func(pattern string) bool {
-		found, _ := fs.Glob(os.DirFS(c.Dir), pattern) // the patterns are valid
-		return len(found) > 0
-	}
-	return has(nodedir.IdentityName) || c.ID == 0 && has("node*/"+nodedir.IdentityName)
 }
 
 // flagNames are the flags of the fields that errors name.

@@ -146,9 +146,9 @@ func TestFieldsHaveFlags(t *testing.T) {
 	}
 }
 
-// TestMissingFileOfANodeWithDataIsNoUsageError, because systemd does not restart a node after such
-// an error, and secrets may be mounted late.
-func TestMissingFileOfANodeWithDataIsNoUsageError(t *testing.T) {
+// TestMissingFileIsNoUsageError, because systemd does not restart a node after such an error, and
+// secrets may be mounted late.
+func TestMissingFileIsNoUsageError(t *testing.T) {
 	t.Chdir(t.TempDir())
 	check := func(err error) {
 		t.Helper()
@@ -181,11 +181,9 @@ func TestMissingFileOfANodeWithDataIsNoUsageError(t *testing.T) {
 		check(os.WriteFile("c.ini", []byte(file+"\n"), 0o600))
 		for line, want := range map[string]exit.Code{
 			"--id 1 --data " + dir:              exit.Failed,
-			"--id 1":                            exit.Failed,
-			"--id 2":                            exit.Usage,
 			"--discover 127.0.0.1":              exit.Failed,
-			"--id 1 --data new":                 exit.Usage,
-			"--discover 127.0.0.1 --data new":   exit.Usage,
+			"--id 1 --data new":                 exit.Failed,
+			"--discover 127.0.0.1 --data new":   exit.Failed,
 			"config check --id 1 --data " + dir: exit.Usage,
 		} {
 			got, text := codeOf(line + " --config c.ini")

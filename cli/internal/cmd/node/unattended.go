@@ -42,7 +42,7 @@ func (o Options) run(c *cli.Context) error {
 	if err == nil {
 		return nil
 	}
-	err = restartable(s.explain(err), config)
+	err = exit.Restartable(s.explain(err))
 	program.Report(queue, c, err)
 	return exit.Reported(err)
 }

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
@@ -64,6 +65,15 @@ func (c *coded) Unwrap() error { return c.error }
 
 // WithCode returns err with this exit code, whatever it wraps.
 func WithCode(err error, code Code) error { return &coded{err, code} }
+
+// Restartable gives Failed to the error of a server that lacks a file, such as a certificate. The
+// file may be issued or mounted late, and systemd does not restart a server after Usage.
+func Restartable(err error) error {
+	if Of(err) == Usage && errors.Is(err, fs.ErrNotExist) {
+		return WithCode(err, Failed)
+	}
+	return err
+}
 
 // Usagef returns an ErrUsage with this text.
 func Usagef(format string, args ...any) error {
