@@ -51,7 +51,7 @@ const (
 )
 
 // foreign matches the variables that Kubernetes sets for a service whose name begins with raft.
-var foreign = quote.Pattern(`^RAFT_.*SERVICE_(HOST|PORT)|^RAFT_(.*_)?PORT(_|$)`)
+var foreign = quote.Pattern(`^RAFT.*_(SERVICE_HOST$|PORT(_|$))`)
 
 // trimLineEnds removes the line end from each variable that begins with RAFT_, before anything
 // reads it. A file of variables that was saved on Windows leaves one. Those in flagless stay as
@@ -105,10 +105,19 @@ func nearVariables(name string, known []string) []string {
 	for _, variable := range known {
 		meanings[bare(variable)] = []string{variable}
 	}
-	if meant := args.Similar(bare(name), meanings); meant != nil {
+	word := bare(name)
+	stem := valueKind().ReplaceAllString(word, "")
+	if stem != "ID" { // too short for a typo: RAFT_PID and RAFT_UID are other words
+		delete(meanings, "ID")
+	}
+	if meant := args.Similar(word, meanings); meant != nil {
 		return meant
 	}
-	return args.Similar(valueKind().ReplaceAllString(bare(name), ""), meanings)
+	meanings["MACHINE"] = []string{"RAFT_ON_MACHINE"} // only a client has a machine with a name
+	if file := meanings[stem+"_FILE"]; file != nil {
+		return file
+	}
+	return args.Similar(stem, meanings)
 }
 
 // refuse makes every command of a program fail with an error. The help is still printed.

@@ -38,6 +38,10 @@ func TestNearMissOfAVariableIsRefused(t *testing.T) {
 		"RAFT_CONTXET":           "RAFT_CONTEXT",
 		"RAFT_CONFIG_FILE":       "RAFT_CONFIG",
 		"RAFT_DATA_DIR":          "RAFT_DATA",
+		"RAFT_TOKEN_PATH":        "RAFT_TOKEN_FILE",
+		"RAFT_MACHINE_NAME":      "RAFT_ON_MACHINE",
+		"raft_id":                "RAFT_ID",
+		"RAFTBASE_PORT":          "", // of Kubernetes
 		"RAFT_DRYRUN":            "RAFT_PLAN",
 		"RAFT_Endpoints":         "RAFT_ENDPOINTS",
 		"raft_endpoints":         "RAFT_ENDPOINTS",
@@ -67,10 +71,12 @@ func TestNearMissOfAVariableIsRefused(t *testing.T) {
 }
 
 func TestVariableOfOtherSoftwareGetsAWarning(t *testing.T) {
-	var got strings.Builder
-	err := checkVariables(&got, &cli.Command{Name: "p"}, []string{"RAFT_COLOUR=x"})
-	if want := "p: warning: unknown environment variable RAFT_COLOUR\n"; got.String() != want ||
-		err != nil {
-		t.Errorf("got %v and %q, want %q", err, &got, want)
+	for _, name := range []string{"RAFT_COLOUR", "RAFT_PID", "RAFT_UID"} {
+		var got strings.Builder
+		err := checkVariables(&got, &cli.Command{Name: "p"}, []string{name + "=x"})
+		if want := "p: warning: unknown environment variable " + name + "\n"; got.String() != want ||
+			err != nil {
+			t.Errorf("got %v and %q, want %q", err, &got, want)
+		}
 	}
 }
