@@ -27,6 +27,17 @@ func TestEveryVariableIsKnownToAllPrograms(t *testing.T) {
 	}
 }
 
+func TestPlanVariableSetsEveryPlanFlag(t *testing.T) {
+	for _, c := range program.Walk(command(program.Streams{})) {
+		for _, f := range c.Flags {
+			variables := program.Variables(&cli.Command{Flags: []cli.Flag{f}})
+			if slices.Contains(f.Names(), "plan") != slices.Contains(variables, program.PlanVariable) {
+				t.Errorf("%s --%s has the variables %q", c.Path, f.Names()[0], variables)
+			}
+		}
+	}
+}
+
 // runs reports whether the action of a command is reached.
 func runs(t *testing.T, line string) (isReached bool) {
 	words, s := strings.Fields(line), program.Streams{Out: io.Discard, Err: io.Discard}
@@ -69,7 +80,8 @@ func TestPlanVariableStopsWhatWritesWithoutAPlan(t *testing.T) {
 		"tidelock log undo --confirm": false, "tidelock log purge --confirm": false,
 		"tidelock calls drop --pending": true, "tidelock calls drop --pending --confirm": false,
 		"tidelock export --force": false, "tidelock migrate-store --check": true,
-		"tidelock dev --endpoints a:1": false,
+		"tidelock dev --endpoints a:1": false, "tidelock recover --confirm a": false,
+		"tidelock cluster recover --confirm a": false, "tidelock cluster drain --cancel": false,
 	} {
 		if got := runs(t, line); got != want {
 			t.Errorf("%s: runs: %t, want %t", line, got, want)

@@ -32,13 +32,17 @@ var harmless = []string{
 	"plugins", "plugins list", "plugins describe", "plugins verify",
 }
 
-// writes reports whether the command with a name writes, given its flags.
+// writes reports whether the command with a name writes, given its flags and PlanVariable.
 func writes(name string, c *cli.Context) bool {
 	switch name {
 	case "log undo", "log purge":
 		return c.Bool("confirm")
 	case "timers drop", "calls drop":
 		return c.Bool("confirm") || !c.Bool("pending")
+	case "recover", "cluster recover":
+		return c.IsSet("confirm")
+	case "cluster rebalance", "cluster drain":
+		return c.Bool("cancel")
 	case "export", "cluster snapshot save", "context add":
 		return c.Bool("force")
 	case "migrate-store":
@@ -46,10 +50,13 @@ func writes(name string, c *cli.Context) bool {
 	case "dev":
 		return Said(c, "endpoints") || Said(c, "context")
 	}
-	return !slices.Contains(harmless, name)
+	plans := slices.ContainsFunc(c.Command.Flags, func(f cli.Flag) bool {
+		return slices.Contains(f.Names(), "plan")
+	})
+	return !plans && !slices.Contains(harmless, name)
 }
 
-// obeyPlan makes each command that does not read PlanVariable refuse to write while that is set.
+// obeyPlan makes each command refuse to write while PlanVariable is set.
 func obeyPlan(root *cli.Command) {
 	text := os.Getenv(PlanVariable)
 	if isPlan, err := strconv.ParseBool(text); text == "" || err == nil && !isPlan {
@@ -57,14 +64,14 @@ func obeyPlan(root *cli.Command) {
 	}
 	for _, command := range Walk(root) {
 		name, action := nameInManual(command.Path), command.Action
-		if action == nil || slices.Contains(Variables(&cli.Command{Flags: command.Flags}), PlanVariable) {
+		if action == nil {
 			continue
 		}
 		command.Action = func(c *cli.Context) error {
 			if !writes(name, c) {
 				return action(c)
 			}
-			return exit.Usagef("%s is set, but %s would write, and has no --plan; to run it, unset %[1]s",
+			return exit.Usagef("%s is set, but %s would write; to run it, unset %[1]s",
 				PlanVariable, name)
 		}
 	}
