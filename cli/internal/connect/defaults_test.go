@@ -127,3 +127,27 @@ func TestUnreadableConfigurationIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// TestDamagedContextsDoNotLeadToDefault, because the current one may name a machine.
+func TestDamagedContextsDoNotLeadToDefault(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("damaged", []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		path, flags string
+		want        exit.Code
+	}{
+		{"damaged", "", exit.Usage}, {"damaged", "--on-machine default", exit.OK},
+		{"damaged", "--context none", exit.OK}, {"damaged/no-home", "", exit.OK},
+	} {
+		env := environmentOf(t, program.Files{}, nil)
+		env.Files.Contexts = c.path
+		probe := &cli.Command{Name: "probe", Flags: MachineFlags()}
+		probe.Action = Action(env, 0, 0, func(*cli.Context, Options) error { return nil })
+		words := strings.Fields("probe --endpoints a:1 " + c.flags)
+		if got := program.Run(t.Context(), env.Streams, probe, words); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}

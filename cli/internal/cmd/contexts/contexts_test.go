@@ -122,7 +122,7 @@ func TestSecretsStayInAPrivateFile(t *testing.T) {
 	h.write(h.files.Contexts, "{\n\"contexts\": s3cret")
 	h.run("context add c --endpoints a:1", exit.Usage, "contexts.json:2: invalid JSON\n")
 	h.run("probe", exit.Usage, "contexts.json:2")
-	h.run("probe --endpoints x:1", 0, "x:1")
+	h.run("probe --endpoints x:1 --on-machine default", 0, "x:1")
 }
 
 func TestAddChecksItsFlags(t *testing.T) {
