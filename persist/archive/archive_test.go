@@ -43,7 +43,7 @@ func (n node) Backup(_ context.Context, to io.Writer) error {
 	index := cmp.Or(n.index, 100+core.Index(time.Since(midnight)/time.Second))
 	w, err := backup.NewWriter(to, backup.Meta{
 		Cluster: 7, Node: n.id, Group: core.DefaultGroup, Snapshot: core.SnapshotMeta{
-			Position:   core.Position{Term: 1, Index: index},
+			Position: core.Position{Term: 1, Index: index}, Time: int64(index) * 1e9,
 			Membership: core.Membership{Members: []core.Member{{ID: 1, Role: core.Voter, Addr: "a:1"}}},
 		},
 	})

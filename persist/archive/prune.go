@@ -80,21 +80,31 @@ func withCold(branch, list []Backup) []Backup {
 // backup, the last first, and others are on other branches.
 func (s *Scheduler) divide(newest Backup, own, others []Backup) (kept, surplus []Backup) {
 	kept = append([]Backup{newest}, others...)
-	reached := newest.Time // by the kept backups
+	var reached time.Duration // the age of the last kept backup
 	for i, b := range own {
 		isFirst := i == len(own)-1 || s.schedule.Every >= thinnedPeriod ||
 			!own[i+1].Time.Truncate(thinnedPeriod).Equal(b.Time.Truncate(thinnedPeriod))
-		isInReach := isFirst && s.schedule.Reach > 0 && newest.Time.Sub(reached) < s.schedule.Reach
+		isInReach := isFirst && reached < s.schedule.Reach
 		isShared := slices.ContainsFunc(others, func(o Backup) bool {
 			return b.isCold || b.point().leadsTo(o.point())
 		})
 		if i < s.schedule.Keep-1 || isShared || isInReach {
-			kept, reached = append(kept, b), b.Time
+			kept, reached = append(kept, b), ageOf(b, newest)
 		} else {
 			surplus = append(surplus, b)
 		}
 	}
 	return kept, surplus
+}
+
+// ageOf returns how long before the newest backup another was made. The time in a name is that of
+// one node, whose clock may be wrong, so the log must show that age too.
+func ageOf(b, newest Backup) time.Duration {
+	made := b.LogTime
+	if b.isCold {
+		made = b.Time.UnixNano()
+	}
+	return max(min(newest.Time.Sub(b.Time), time.Duration(newest.LogTime-made)), 0)
 }
 
 // pruneLog deletes the pieces of each run that precede all kept backups from its origin on.
