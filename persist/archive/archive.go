@@ -13,7 +13,8 @@
 // Each machine other than core.DefaultMachine has a folder for its backups: see machines.go.
 // Another folder lists the machines that exist: see directory.go. With Schedule.LogLag, the log is
 // archived beside the backups: see run.go and Scheduler.RunLog. A drop waits for it: see drop.go.
-// A node notices that the bucket has lost a backup: see lost.go.
+// A node notices that the bucket has lost a backup: see lost.go. It does not write to the bucket of
+// another cluster: see owner.go.
 //
 // To read the archived log, ReadCoverage finds its spans, and Span.Entries returns their entries.
 // Commands do so in cli/internal/recovery/moment/source.

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -17,34 +16,7 @@ func (s *Scheduler) checkDestination(ctx context.Context) error {
 	if err := s.checkDir(); err != nil {
 		return err
 	}
-	if s.schedule.CopyOf == 0 || s.shared.isOwn.Load() {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, listTime)
-	defer cancel()
-	list, err := List(ctx, s.schedule.Bucket)
-	if err != nil {
-		return err
-	}
-	isRead := map[string]bool{}
-	for _, b := range list {
-		if !b.Verified || isRead[b.History] {
-			continue
-		}
-		meta, err := readMeta(ctx, s.schedule.Bucket, b.Name)
-		switch {
-		case errors.Is(err, core.ErrCorrupt):
-			continue
-		case err != nil:
-			return err
-		case meta.Cluster == s.schedule.CopyOf:
-			return fmt.Errorf("%s has the backups of the cluster that this one is a copy of; choose "+
-				"another destination", s.schedule.Bucket)
-		}
-		isRead[b.History] = true
-	}
-	s.shared.isOwn.Store(true)
-	return nil
+	return s.checkOwner(ctx)
 }
 
 // checkDir creates the directory of a Dir at the first call. It does not do so again: if a volume

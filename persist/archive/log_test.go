@@ -312,24 +312,6 @@ func TestCopyWithTheSameIdentityHarmsNothing(t *testing.T) {
 	}
 }
 
-func TestCopyRefusesTheDestinationOfItsOriginal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newStore()
-		s := hourly(b, 1)
-		original := newCluster(t, s, nil)
-		original.work(3, 10*time.Second)
-		original.stop()
-		puts := b.puts.Load()
-		s.CopyOf = 9
-		c := newCluster(t, s, original.log())
-		c.work(3, time.Hour)
-		wantError(t, c.nodes[1], "is a copy of; choose another destination")
-		if b.puts.Load() != puts {
-			t.Errorf("the copy has written %d files", b.puts.Load()-puts)
-		}
-	})
-}
-
 // TestAbandonedLogDoesNotPassForTheOwn lists the archive before the election, when nothing shows
 // that the cluster has gone back.
 func TestAbandonedLogDoesNotPassForTheOwn(t *testing.T) {

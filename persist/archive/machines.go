@@ -30,8 +30,10 @@ type Machine struct {
 // shared is what the backups of all machines of a node have in common.
 type shared struct {
 	dirMu   sync.Mutex
-	dirSeen bool        // the bucket is a Dir that has existed
-	isOwn   atomic.Bool // the bucket has no backups of Schedule.CopyOf
+	dirSeen bool // the bucket is a Dir that has existed
+
+	admitting  chan struct{} // the lock of checkOwner, whose wait a context can end
+	isAdmitted atomic.Bool   // checkOwner has passed
 
 	retriedAt atomic.Pointer[time.Time] // when a retry was last logged
 

@@ -47,8 +47,8 @@ type Schedule struct {
 	Reach time.Duration
 	// LogLag makes RunLog archive the log, and is how far the archive may be behind; 0: it does not.
 	LogLag time.Duration
-	// CopyOf is the cluster that this one is a copy of, or zero. A bucket with its backups is refused.
-	CopyOf core.ClusterID
+	// Writer makes the scheduler refuse the Bucket of another cluster; a node sets it.
+	Writer Writer
 	// Auditor makes the leader report other clusters that write to Bucket; optional.
 	Auditor Auditor
 }
@@ -114,7 +114,10 @@ type listing struct {
 func NewScheduler(s Schedule, log *slog.Logger) *Scheduler {
 	return &Scheduler{
 		schedule: s, log: log, report: newReport(s, log),
-		shared: &shared{dropSaves: make(chan struct{}, maxSaving)}, group: core.DefaultGroup,
+		shared: &shared{
+			dropSaves: make(chan struct{}, maxSaving), admitting: make(chan struct{}, 1),
+		},
+		group:     core.DefaultGroup,
 		archivers: &archivers{begun: make(chan struct{}, 1)}, memory: newMemory(),
 	}
 }

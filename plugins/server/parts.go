@@ -133,7 +133,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 	}
 	if c.Backup != nil {
 		schedule := *c.Backup
-		schedule.CopyOf = cmp.Or(r.Identity().CopyOf, schedule.CopyOf)
+		schedule.Writer = backupWriter{p}
 		p.scheduler = archive.NewScheduler(schedule, c.Log)
 		p.recallBackups()
 	}

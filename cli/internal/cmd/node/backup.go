@@ -4,9 +4,14 @@ import (
 	"context"
 	"os"
 
+	"github.com/urfave/cli/v2"
+
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/backupurl"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
+
+// Backup returns the schedule of --backup, or nil, after Options.Config has read the file.
+func Backup(c *cli.Context) (*archive.Schedule, error) { return parseBackup(c.String("backup")) }
 
 // parseBackup parses the value of --backup. It returns nil if that is empty. It contacts nothing,
 // because a failure outside the node may pass, and must not keep it from starting.

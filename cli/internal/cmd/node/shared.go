@@ -14,10 +14,11 @@ import (
 func Flags() []cli.Flag { return append(flags(), pluginflags.Of(plugins.Kinds...)...) }
 
 // Config converts those flags, and the configuration file that they name, to a configuration. It
-// ignores --backup, whose credentials only a running node needs.
+// ignores --backup, whose credentials only a running node needs; see Backup.
 func (o Options) Config(c *cli.Context) (server.Config, error) {
 	s, err := load(c)
 	if err == nil {
+		defer c.Set("backup", c.String("backup")) // which fails only like the next line
 		err = c.Set("backup", "")
 	}
 	if err != nil {

@@ -46,8 +46,7 @@ type record struct {
 
 	Finished time.Time `json:"finished,omitzero"` // when all machines served
 
-	dir    string // the data directory
-	newest int64  // the time of the newest entry in any machine; only stage sets it
+	dir string // the data directory
 }
 
 // copied is a machine whose backup lies beside the record, until the restore has finished.

@@ -42,6 +42,7 @@ type Options struct {
 
 	plugin    machineplugin.Choice // in place of Config.Machine, which has a default
 	isPartial bool                 // go on although the source lacks machines
+	isOldGone bool                 // see goneFlag
 }
 
 // New returns the command.
@@ -67,6 +68,9 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 		}, &cli.BoolFlag{
 			Name: "partial", DisableDefaultText: true,
 			Usage: "go on although the backup lacks machines",
+		}, &cli.BoolFlag{
+			Name: goneFlag, DisableDefaultText: true,
+			Usage: "take over the --backup URL of a cluster of another name, which will not run again",
 		}, &cli.DurationFlag{
 			Name: "timeout", Value: defaultTimeout,
 			Usage: "beside waiting nodes: `TIME` to wait for the cluster to form, or to serve",
@@ -103,8 +107,12 @@ func action(c *cli.Context, env connect.Env, adjust func(*server.Config)) error 
 	if c.Bool("plan") {
 		return plan(c, local, plugin)
 	}
+	if config.Backup, err = node.Backup(c); err != nil {
+		return err
+	}
 	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}
 	o.ResetTime, o.plugin, o.isPartial = c.Bool("reset-time"), plugin, c.Bool("partial")
+	o.isOldGone = c.Bool(goneFlag)
 	c.Context = backupurl.WithWarnings(c.Context, s.Err)
 	if config.ID == 0 && len(config.Discovery.Names) > 0 {
 		err = runInDataPath(c, env, o)

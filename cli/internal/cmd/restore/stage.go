@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strings"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/backupset"
@@ -26,14 +25,14 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// liveTime is the age up to which a write suggests that its cluster still runs.
-const liveTime = time.Minute
-
 // stage writes the directory of node 1, with the record and the copies of the named machines.
 func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 	defer debug.FreeOSMemory() // the node is about to load the state
-	rec, began := &record{dir: dir}, time.Now()
+	rec := &record{dir: dir}
 	if rec.Asked, err = r.asked(); err != nil {
+		return err
+	}
+	if err := r.succeed(ctx, r.Config); err != nil {
 		return err
 	}
 	c, err := r.open(ctx)
@@ -64,25 +63,12 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 		err = r.writeFounder(rec, groups)
 	}
 	if err == nil {
-		r.warnOfLiveSource(rec, began)
 		err = os.Rename(copies, filepath.Dir(nodedir.RestoreRecord(dir)))
 	}
 	if err != nil {
 		return err
 	}
 	return errors.Join(rec.write(), vfs.OS().SyncDir(dir))
-}
-
-// warnOfLiveSource warns if the new cluster will back up to its source, and another cluster had
-// just written there when the restore began.
-func (r online) warnOfLiveSource(rec *record, began time.Time) {
-	source, _, err := backupurl.Parse(rec.URL, os.Getenv)
-	isShared := err == nil && r.Backup != nil && r.Backup.Bucket.String() == source.Bucket.String()
-	if isShared && began.Sub(time.Unix(0, max(rec.Time, rec.newest))) < liveTime {
-		quote.Fprintf(r.Err, "warning: the original cluster has written within the last minute, and "+
-			"this one also backs up to %s. If the original still runs, stop it, or give this one another "+
-			"backup URL, as for staging\n", source.Bucket)
-	}
 }
 
 // checkComplete returns an error if the list of a source shows that machines may be missing.
@@ -127,7 +113,7 @@ func (r online) copyNamed(
 		if err == nil {
 			m.History, m.Index, m.Bytes = meta.History.ID, meta.Snapshot.Index, meta.Snapshot.Size
 			rec.Machines = append(rec.Machines, copied{m.Machine, i})
-			meta.History.From, rec.newest = m.Index, max(rec.newest, meta.Snapshot.Time)
+			meta.History.From = m.Index
 			groups = append(groups, &directory.Group{
 				ID: meta.Group, Name: m.Name, History: meta.History, Ancestors: m.Ancestors, Like: m.Like,
 				Replicas: make([]core.NodeID, m.Replicas), Wanted: m.Wanted, WantedLater: m.WantedLater,

@@ -47,7 +47,7 @@ func restoreURL(t *testing.T, url string, code exit.Code, text string) *Cluster 
 	c := programs.newCluster(t, 1)
 	n := c.Node(1)
 	n.args = append(n.flags(), "--cluster", "restored")
-	words := append([]string{"restore", url}, n.args...)
+	words := append([]string{"restore", url, "--old-cluster-gone"}, n.args...)
 	check(t, programs.Start(t, c.Dir, "tidelock", words...), code, text)
 	return c
 }

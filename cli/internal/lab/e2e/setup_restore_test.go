@@ -38,6 +38,63 @@ func restoreJob(s *site) {
 	s.resumeWriting()
 }
 
+// drillJob restores the scheduled backups on other hosts while production writes: first with the
+// configuration of production, and then as the refusals advise. Production then loses all hosts.
+func drillJob(s *site) {
+	const drillName, drillURL = "drill.example.org", "file:///mnt/drill"
+	const owners = "cd /mnt/backups; ls owner; ls *.snap log | grep -oE '[0-9a-f]{16}' | sort -u"
+	s.voter.await(`OK machines=2`, "tidelock restore %s --plan", backupURL)
+	before := s.voter.run(owners).ok()
+	var drill []*computer
+	for range 3 {
+		c := s.addComputer()
+		c.run(`mkdir /etc/tidelock && cp "$DESK"/{tidelock.ini,certs/{ca.pem,node.*,gateway.*}} ` +
+			`/etc/tidelock`).ok()
+		drill = append(drill, c)
+	}
+	s.names.set(drillName, drill...)
+	h := drill[0]
+	startDrill := func(flags string) {
+		for _, c := range drill {
+			if c.node != nil {
+				c.stop()
+			}
+			c.flags = flags
+			c.start()
+			c.awaitProbe("livez")
+		}
+	}
+	h.run("%s %s --cluster drill", restoreLine, backupURL).exits(exit.Usage, `another --backup URL`)
+	startDrill("--discover " + drillName)
+	h.run("%s %s %s", restoreLine, backupURL, h.flags).exits(exit.Usage, `another --backup URL`)
+	startDrill("--discover " + drillName + " --backup " + drillURL)
+	h.run("%s %s %s", restoreLine, backupURL, h.flags).is(`^OK cluster=tidelock nodes=3 machines=2 `)
+	onDrill := "--endpoints " + h.ip + ":8101 --tls.ca /etc/tidelock/ca.pem --tls.name " +
+		clusterName
+	h.run("raft-client put greeting drill %s", onDrill).ok()
+	h.await(`"drill"`, "raft-client export kv --from %s --at latest", drillURL)
+
+	startDrill("--discover " + drillName)
+	h.await(`another backup URL`, "raft-client cluster why %s || true", onDrill)
+	for _, c := range drill {
+		c.destroy()
+	}
+	if after := s.voter.run(owners).ok(); after != before {
+		s.t.Errorf("got the histories %s at the URL of production, want %s", after, before)
+	}
+
+	s.stopWriting()
+	s.voter.run("%s call place 1 last", onShop).ok()
+	s.voter.await(`"last"`, "raft-client export orders --from %s --on-machine shop --at latest",
+		backupURL)
+	s.voter.await(`"hello"`, "raft-client export kv --from %s --at latest", backupURL)
+	s.destroyAll()
+	s.startAll()
+	s.voter.run("%s %s", restoreLine, backupURL).is(`^OK cluster=tidelock nodes=4 machines=2 `)
+	s.voter.await(`which continues`, "raft-client cluster snapshot inspect %s", backupURL)
+	s.resumeWriting()
+}
+
 // repeatedRestoreJob types the restore on all hosts at once, and kills the one that goes on, and
 // its node. It repeats the command after another node has become the leader.
 func repeatedRestoreJob(s *site) {

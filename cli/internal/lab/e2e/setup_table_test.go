@@ -27,6 +27,7 @@ var jobs = []job{
 	{name: "store-sqlite", guide: "plugins", run: sqliteJob, example: "sqlitestore"},
 	{name: "store", guide: "plugins", run: storeJob},
 	{name: "restore", guide: "backups", run: restoreJob},
+	{name: "drill", guide: "backups", run: drillJob},
 	{name: "restore-repeated", guide: "backups", run: repeatedRestoreJob},
 	{name: "restore-again", guide: "point-in-time-recovery", run: restoreAgainJob},
 	{name: "restore-offline", run: offlineRestoreJob},

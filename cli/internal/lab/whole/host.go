@@ -59,6 +59,8 @@ type Host struct {
 	clock   *clock
 	process *memnet.Process
 	disks   int // counts its data directories
+
+	backupURL string // of its last node that had one
 }
 
 // Host returns the host of a node, which is new if the id is.
@@ -155,6 +157,9 @@ func (h *Host) TryStart() error {
 	}
 	if c.options.Adjust != nil && !h.isNeighbor() {
 		c.options.Adjust(&config)
+	}
+	if config.Backup != nil {
+		h.backupURL = config.Backup.Bucket.String()
 	}
 	if h.Disk != nil {
 		h.Volume = h.Disk.Mount(config.Dir, config.Seed)
@@ -278,6 +283,9 @@ func (c *Cluster) Restore(ids []core.NodeID, file string, flags ...string) (said
 			continue
 		} else if othersJoin {
 			place = []string{"--discover", serviceName, "--data", h.Path()}
+		}
+		if c.Site == nil && h.backupURL != "" { // only a DNS name makes it the successor
+			place = append(place, "--backup", h.backupURL, "--old-cluster-gone")
 		}
 		var out strings.Builder
 		s := program.Streams{Out: &out, Err: &out}

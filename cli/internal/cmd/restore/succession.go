@@ -1,0 +1,39 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/plugins/server"
+)
+
+const (
+	// goneFlag says that the cluster whose backups are at the URL of --backup runs no more.
+	goneFlag = "old-cluster-gone"
+	// successionTime bounds the wait for that URL, which a restore from elsewhere does not need.
+	successionTime = 15 * time.Second
+)
+
+// succeed refuses a new cluster whose URL for backups belongs to another, or takes that URL over. c
+// is complete. If the URL cannot be read, the nodes make the same check before they write there.
+func (o Options) succeed(ctx context.Context, c server.Config) error {
+	switch {
+	case c.Backup == nil && o.isOldGone:
+		return exit.Usagef("--%s gives the URL of --backup to the new cluster, but none is set", goneFlag)
+	case c.Backup == nil:
+		return nil
+	case o.isOldGone:
+		return server.Succeed(ctx, c)
+	}
+	limited, cancel := context.WithTimeout(ctx, successionTime)
+	defer cancel()
+	if err := server.CheckSuccession(limited, c); errors.Is(err, archive.ErrTaken) {
+		return exit.Usagef("%w: a successor has the same --discover, which leads to its own hosts. "+
+			"For a drill, give the new nodes another --backup URL; if that cluster will not run again, "+
+			"add --%s", err, goneFlag)
+	}
+	return ctx.Err()
+}

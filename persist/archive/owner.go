@@ -1,0 +1,152 @@
+package archive
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
+)
+
+// A bucket that has backups belongs to one cluster. A new history may write there only under the
+// name of that cluster, or after Claim. The empty file with the highest number records the owner:
+//
+//	owner/3-9f3c61d2a07be845-5d41402abc4b2a76-node2.owner
+//
+// The name contains the number, the history, a hash of Writer.Name, and the node. Claim gives zero
+// for the history and the node. The files have no content, so they also work in cold storage.
+const ownerFolder = "owner"
+
+var ownerName = quote.Pattern(`^([0-9]{1,18})-([0-9a-f]{16})-([0-9a-f]{16})-node[0-9]+\.owner$`)
+
+// ErrTaken is returned by CheckSuccessor, and is the error of the backups of such a cluster.
+var ErrTaken = errors.New("has the backups of a cluster that this one does not succeed")
+
+// Writer is the node of a Scheduler. Its methods may be called from several goroutines.
+type Writer interface {
+	// Status describes the node and its replica of core.DefaultMachine.
+	Status() core.NodeStatus
+	// Name returns what the cluster has in common with its successors, and with no cluster that runs
+	// beside it. It is empty if the node cannot show that it runs under such a name.
+	Name(ctx context.Context) string
+}
+
+// owner is the content of the name of a file in ownerFolder. Its zero value is no owner.
+type owner struct {
+	number  uint64
+	history string
+	hash    string
+}
+
+// CheckSuccessor returns ErrTaken if a new cluster with this Writer.Name may not write to a bucket.
+// Other errors are those of the bucket.
+func CheckSuccessor(ctx context.Context, bucket Bucket, name string) error {
+	list, err := List(ctx, bucket)
+	if err != nil {
+		return err
+	}
+	last, err := readOwner(ctx, bucket)
+	if err == nil && !last.admits(name, list) {
+		err = fmt.Errorf("%s %w", bucket, ErrTaken)
+	}
+	return err
+}
+
+// Claim gives a bucket to the clusters with this Writer.Name. The caller knows that its owner is
+// gone.
+func Claim(ctx context.Context, bucket Bucket, name string) error {
+	if err := CheckSuccessor(ctx, bucket, name); !errors.Is(err, ErrTaken) {
+		return err
+	}
+	last, err := readOwner(ctx, bucket)
+	if err != nil {
+		return err
+	}
+	return last.replace(ctx, bucket, core.HistoryID(0).String(), name, 0)
+}
+
+// checkOwner returns ErrTaken if the history of the node may not write to the bucket. It records
+// that history as the owner, unless the bucket was given to another name.
+func (s *Scheduler) checkOwner(ctx context.Context) error {
+	w, bucket := s.schedule.Writer, s.schedule.Bucket
+	if w == nil || s.shared.isAdmitted.Load() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTime)
+	defer cancel()
+	select {
+	case s.shared.admitting <- struct{}{}:
+		defer func() { <-s.shared.admitting }()
+	case <-ctx.Done():
+		return fmt.Errorf("list %s: %w", bucket, ctx.Err())
+	}
+	if s.shared.isAdmitted.Load() {
+		return nil
+	}
+	list, err := List(ctx, bucket)
+	if err != nil {
+		return err
+	}
+	last, err := readOwner(ctx, bucket)
+	if err != nil {
+		return err
+	}
+	status, name := w.Status(), w.Name(ctx)
+	history := historyOf(&status)
+	hasWritten := slices.ContainsFunc(list, func(b Backup) bool { return b.History == history })
+	isOwner := last.history == history || last.admits(name, list) || last.number == 0 && hasWritten
+	if !isOwner && !hasWritten {
+		return fmt.Errorf("%s %w; give this cluster another backup URL", bucket, ErrTaken)
+	}
+	if isOwner && name != "" && (last.history != history || last.hash != hashOf(name)) {
+		err = last.replace(ctx, bucket, history, name, status.Node)
+	}
+	isFinal := status.History != nil && status.History.ID != 0
+	s.shared.isAdmitted.Store(err == nil && isFinal)
+	return err
+}
+
+// admits reports whether a new history with a name may write to a bucket with these backups.
+func (o owner) admits(name string, list []Backup) bool {
+	return name != "" && o.hash == hashOf(name) ||
+		!slices.ContainsFunc(list, func(b Backup) bool { return b.Verified })
+}
+
+// replace records the next owner.
+func (o owner) replace(
+	ctx context.Context, bucket Bucket, history, name string, node core.NodeID,
+) error {
+	folder := folderAt(bucket, ownerFolder)
+	file := fmt.Sprintf("%d-%s-%s-node%d.owner", o.number+1, history, hashOf(name), node)
+	if err := folder.Put(ctx, file, strings.NewReader("")); err != nil {
+		return fmt.Errorf("write %s/%s: %w", folder, file, err)
+	}
+	return nil
+}
+
+// readOwner returns the present owner of a bucket.
+func readOwner(ctx context.Context, bucket Bucket) (last owner, _ error) {
+	sizes, err := sizesOf(ctx, folderAt(bucket, ownerFolder))
+	var lastFile string
+	for file := range sizes {
+		parts := ownerName().FindStringSubmatch(file)
+		if parts == nil {
+			continue
+		}
+		number, _ := strconv.ParseUint(parts[1], 10, 64) // 18 digits fit
+		if number > last.number || number == last.number && file > lastFile {
+			last, lastFile = owner{number, parts[2], parts[3]}, file
+		}
+	}
+	return last, err
+}
+
+func hashOf(name string) string {
+	sum := sha256.Sum256([]byte(name))
+	return fmt.Sprintf("%x", sum[:8])
+}

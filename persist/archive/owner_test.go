@@ -1,0 +1,87 @@
+package archive_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+)
+
+// writer is the only node of a history, under a name.
+type writer struct {
+	member
+	history core.HistoryID
+	name    string
+}
+
+func (w writer) Status() core.NodeStatus {
+	s := w.member.Status()
+	s.History = &core.History{ID: w.history}
+	return s
+}
+
+func (w writer) Name(context.Context) string { return w.name }
+
+// writes runs a history for two periods, and reports whether it has written to the store.
+func writes(t *testing.T, b *store, history core.HistoryID, name string) bool {
+	c := &cluster{t: t, first: 1}
+	c.elect(1)
+	w, schedule, before := writer{member{c, 1}, history, name}, hourly(b, 0), b.puts.Load()
+	schedule.Writer = w
+	s := archive.NewScheduler(schedule, slog.New(slog.DiscardHandler))
+	ctx, cancel := context.WithCancel(t.Context())
+	go s.Run(ctx, w)
+	go s.RunDirectory(ctx, w, func() (core.Index, []byte) { return 1, []byte("{}") })
+	go s.RunLog(ctx, 1, func() []archive.Machine {
+		return []archive.Machine{{Node: w, Group: core.DefaultGroup, Log: w}}
+	})
+	c.work(2, time.Hour)
+	cancel()
+	pass(time.Minute)
+	if b.puts.Load() == before {
+		wantError(t, s, "does not succeed; give this cluster another backup URL")
+	}
+	return b.puts.Load() > before
+}
+
+func TestOnlyASuccessorWritesToABucketWithBackups(t *testing.T) {
+	type step struct {
+		history core.HistoryID // zero: the name claims the bucket
+		name    string
+		writes  bool
+	}
+	for name, steps := range map[string][]step{
+		"the same name":     {{1, "a", true}, {2, "a", true}},
+		"another name":      {{1, "a", true}, {2, "b", false}, {1, "a", true}, {3, "a", true}},
+		"no name":           {{1, "a", true}, {2, "", false}, {1, "", true}, {3, "a", true}},
+		"an unknown owner":  {{1, "", true}, {2, "", false}, {2, "a", false}},
+		"a late record":     {{1, "", true}, {1, "a", true}, {2, "a", true}},
+		"a renamed cluster": {{1, "a", true}, {1, "b", true}, {2, "a", false}, {3, "b", true}},
+		"a claim":           {{1, "a", true}, {0, "b", true}, {2, "b", true}, {3, "a", false}},
+		"old hosts return":  {{1, "a", true}, {0, "b", true}, {1, "a", true}, {2, "b", true}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b, hasWritten := newStore(), map[core.HistoryID]bool{}
+			for i, s := range steps {
+				if s.history == 0 {
+					if err := archive.Claim(t.Context(), b, s.name); err != nil {
+						t.Fatal(err)
+					}
+					continue
+				}
+				err := archive.CheckSuccessor(t.Context(), b, s.name)
+				if !hasWritten[s.history] && errors.Is(err, archive.ErrTaken) == s.writes {
+					t.Errorf("%s, step %d: the check got %v", name, i, err)
+				}
+				if hasWritten[s.history] = writes(t, b, s.history, s.name); hasWritten[s.history] != s.writes {
+					t.Errorf("%s, step %d: got writes %v, want %v", name, i, !s.writes, s.writes)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,35 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"testing"
+)
+
+func TestNameOfAClusterMustLeadToItsNode(t *testing.T) {
+	hosts := map[string][]string{"db.example": {"10.0.0.1", "10.0.0.2"}, "one": {"10.0.0.1"}}
+	resolve := func(_ context.Context, host string) ([]string, error) {
+		if hosts[host] == nil {
+			return nil, errors.New("no such host")
+		}
+		return hosts[host], nil
+	}
+	for _, c := range []struct {
+		names           []string
+		advertise, want string
+	}{
+		{nil, "10.0.0.1:9001", "cluster c"},
+		{[]string{"db.example:9000"}, "10.0.0.2:9001", "discover db.example:9000"},
+		{[]string{"db.example:9000"}, "one:9001", "discover db.example:9000"},
+		{[]string{"db.example:9000"}, "10.0.9.1:9001", ""},
+		{[]string{"db.example:9100"}, "10.0.0.1:9001", ""},
+		{[]string{"unknown:9000"}, "10.0.0.1:9001", ""},
+		{[]string{"one:9000", "DB.example.:9000"}, "10.0.0.1:9001", "discover db.example:9000,one:9000"},
+	} {
+		config := Config{Cluster: "c", Advertise: c.advertise}
+		config.Discovery = Discovery{Names: c.names, Listen: ":9000", Resolve: resolve}
+		if got := config.provenName(t.Context()); got != c.want {
+			t.Errorf("%v at %s: got %q, want %q", c.names, c.advertise, got, c.want)
+		}
+	}
+}
