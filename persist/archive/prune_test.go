@@ -16,7 +16,8 @@ func TestWrongClockOfOneNodeDoesNotShortenTheReach(t *testing.T) {
 			at := time.Unix(2e9, 0).Add(-time.Duration(i) * time.Hour)
 			all = append(all, Backup{Time: at, Index: core.Index(100 - i), LogTime: at.UnixNano()})
 		}
-		if all[wrong].Time = all[wrong].Time.Add(-year); wrong == 0 {
+		all[wrong].Time = all[wrong].Time.Add(-year)
+		if wrong == 0 {
 			all[0].Time = all[0].Time.Add(2 * year)
 		}
 		if kept, _ := s.divide(all[0], all[1:], nil); len(kept) != 6 {
