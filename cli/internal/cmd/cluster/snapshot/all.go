@@ -63,6 +63,9 @@ type collector struct {
 	dir     string
 	results map[core.GroupID]collected
 	failed  string // the machine whose error collect has returned; empty: the default one
+	// listsOthers says that the backup of the default machine lists named ones. Alone it would count
+	// as incomplete, also if they were dropped meanwhile.
+	listsOthers bool
 }
 
 // collected is the backup of a machine, or why there is none.
@@ -103,6 +106,7 @@ func (c *collector) collect(
 ) (backupset.Manifest, error) {
 	before, err := directoryOf(c.pathOf(first))
 	now := before
+	c.listsOthers = err == nil && len(before.Machines()) > 0
 	isTried := func(g *directory.Group) bool {
 		_, ok := c.results[g.ID]
 		return ok

@@ -145,7 +145,7 @@ func (o Save) run(ctx context.Context) error {
 	case err != nil:
 		o.OnMachine = cmp.Or(c.failed, o.OnMachine) // a refusal names the machine that needs the rights
 		return o.Report(err, 0)
-	case o.isSet || len(m.Machines)+len(m.Lacks) > 1:
+	case o.isSet || c.listsOthers || len(m.Machines)+len(m.Lacks) > 1:
 		return o.deliverSet(m, c.move, out)
 	}
 	at := first.meta.Snapshot
