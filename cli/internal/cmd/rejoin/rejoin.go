@@ -3,9 +3,11 @@
 package rejoin
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -15,9 +17,14 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/files"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
 // Options are the options of the command.
@@ -37,7 +44,8 @@ func New(s program.Streams) *cli.Command {
 			"is lost, run this command on the stopped node, and then start the node as before.\n\n" +
 			"The command gives the data directory a new disk id. The cluster then ignores the earlier\n" +
 			"votes and acknowledgements of the node, and the other nodes send it the missing entries.\n" +
-			"Nothing is deleted. If the node is the only voter, use tidelock recover instead.\n\n" +
+			"Nothing is deleted, and each machine with no other voter is saved to a file in DIR.\n" +
+			"If the node is the only voter, use tidelock recover instead.\n\n" +
 			"  tidelock rejoin /var/lib/tidelock/node3\n" +
 			"  tidelock node --config /etc/tidelock/tidelock.ini",
 		Flags: append([]cli.Flag{program.OutputFlag()}, pluginflags.OfStores()...),
@@ -49,7 +57,12 @@ func New(s program.Streams) *cli.Command {
 			case c.NArg() != 1:
 				return exit.Usagef("rejoin: %d arguments given, want DIR", c.NArg())
 			}
-			return run(Options{s, c.Args().First(), json}, pluginflags.Stores(c))
+			o, log := Options{s, c.Args().First(), json}, source.Request{MayBeUnverified: true}
+			log.IsLatest = true
+			if log.Source, err = source.Of(c, connect.Env{}, o.Dir, nil); err != nil {
+				return err
+			}
+			return run(c.Context, o, pluginflags.Stores(c), log)
 		},
 	}
 }
@@ -68,17 +81,23 @@ type outcome struct {
 
 	Shortened []string `json:"machines_shortened,omitempty"` // those whose logs end at the damage
 	Alone     []string `json:"machines_alone,omitempty"`     // those that have no other voter
+	Saved     []string `json:"saved,omitempty"`              // the backups of those
 }
 
-func run(o Options, stores datadir.Stores) error {
+// run rejoins a node. log is the request for the end of a log in its directory.
+func run(ctx context.Context, o Options, stores datadir.Stores, log source.Request) error {
 	r, err := datadir.Rejoin(o.Dir, stores)
+	if err != nil {
+		return err
+	}
+	saved, err := saveAlone(ctx, o.Dir, r, log)
 	if err != nil {
 		return err
 	}
 	if o.JSON {
 		return connect.PrintJSON(o.Out, outcome{
 			exit.Node(r.Node), o.Dir, r.Disk, r.Last.Index, r.Last.Term, r.Aside, r.Kept, r.Emptied,
-			r.Shortened, r.Alone,
+			r.Shortened, r.Alone, saved,
 		})
 	}
 	kept := fmt.Sprintf("its log is kept up to %v", r.Last)
@@ -92,11 +111,34 @@ func run(o Options, stores datadir.Stores) error {
 	}
 	_, err = quote.Fprintf(o.Out, "OK node=%d disk=%v: %s. Start the node as before\n", r.Node, r.Disk,
 		kept)
-	return errors.Join(err, printMachines(o.Out, o.Dir, r))
+	return errors.Join(err, printMachines(o.Out, r, saved))
+}
+
+// saveAlone saves the machines whose last writes may be on no other node, and returns the files. If
+// the cluster has moved such a machine since this copy was made, the next start deletes its log.
+func saveAlone(
+	ctx context.Context, dir string, r datadir.Rejoined, log source.Request,
+) (saved []string, _ error) {
+	for _, name := range r.Alone {
+		if directory.CheckName(name) != nil { // the list of replicas was lost, and with it the name
+			continue
+		}
+		path := filepath.Join(dir, name+archive.Extension+r.Suffix)
+		err := files.Replace(path, func(w io.Writer) error {
+			_, err := log.Save(ctx, w, source.Machine{Name: name}, moment.Options{MaySwap: true})
+			return err
+		})
+		if err != nil {
+			return nil, fmt.Errorf("save machine %s, whose last writes a start may delete: %w; copy %s "+
+				"before you start the node", name, err, quote.Path(dir))
+		}
+		saved = append(saved, path)
+	}
+	return saved, nil
 }
 
 // printMachines says what becomes of the replicas of other machines.
-func printMachines(w io.Writer, dir string, r datadir.Rejoined) error {
+func printMachines(w io.Writer, r datadir.Rejoined, saved []string) error {
 	var b strings.Builder
 	if len(r.Kept) > 0 {
 		quote.Fprintf(&b, "its replicas of %s keep their logs\n", datadir.Some(r.Kept))
@@ -112,11 +154,9 @@ func printMachines(w io.Writer, dir string, r datadir.Rejoined) error {
 		b.WriteString("each votes again once it has caught up. For a machine that has no majority " +
 			"without it: tidelock cluster recover --on-machine NAME --plan\n")
 	}
-	if len(r.Alone) > 0 {
-		quote.Fprintf(&b, "warning: only this node may have the last writes to %s. If the cluster has "+
-			"changed the replicas of such a machine since this copy was made, the next start deletes "+
-			"those writes. Save each first: tidelock log replay %s --on-machine NAME --to-end --save "+
-			"FILE\n", datadir.Some(r.Alone), quote.Path(dir))
+	if len(saved) > 0 {
+		quote.Fprintf(&b, "the machines with no other voter are saved for tidelock machine restore: %s\n",
+			datadir.Some(saved))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
 )
 
 // TestUsage checks that rejoin requires exactly one data directory.
@@ -28,15 +27,5 @@ func TestUsage(t *testing.T) {
 		if code != exit.Usage || !strings.Contains(out.String(), want) {
 			t.Errorf("%q: got code %d, %s", words, code, out.String())
 		}
-	}
-}
-
-func TestOnlyReplicaIsToBeSavedBeforeTheStart(t *testing.T) {
-	var out strings.Builder
-	shop := []string{"shop"}
-	err := printMachines(&out, "d", datadir.Rejoined{Kept: shop, Alone: shop})
-	if got := out.String(); err != nil || !strings.Contains(got, "the last writes to shop") ||
-		!strings.Contains(got, "tidelock log replay d --on-machine NAME --to-end") {
-		t.Errorf("got %s, %v", got, err)
 	}
 }

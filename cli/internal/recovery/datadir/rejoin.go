@@ -27,6 +27,8 @@ type Rejoined struct {
 	Kept, Emptied []string
 	Shortened     []string // those that keep their logs up to the damage
 	Alone         []string // those of Kept for which ServedAlone holds
+
+	Suffix string // ends the names of what is set aside
 }
 
 // rejoinSuffix and the number of the last incarnation are appended to the names of what is set
@@ -73,7 +75,7 @@ func Rejoin(dir string, stores Stores) (done Rejoined, err error) {
 	if err := owner.Write(fsys, dir); err != nil {
 		return done, err
 	}
-	done = Rejoined{Node: owner.Node, Disk: owner.Disk, Last: last}
+	done = Rejoined{Node: owner.Node, Disk: owner.Disk, Last: last, Suffix: suffix}
 	if !members.Placed {
 		done.Last = core.Position{}
 	}
