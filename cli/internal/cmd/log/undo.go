@@ -61,7 +61,7 @@ func newUndo(env connect.Env) *cli.Command {
 			&cli.BoolFlag{Name: "skip-changed", DisableDefaultText: true,
 				Usage: "leave out the rows that were written since, and restore the others"},
 			&cli.BoolFlag{Name: "force", DisableDefaultText: true,
-				Usage: "undo even if that breaks the invariant of the script"},
+				Usage: "undo even if that breaks the invariant of the script, or loses moved data"},
 			source.UnverifiedFlag(),
 			&cli.BoolFlag{Name: "confirm", DisableDefaultText: true, Usage: "carry out the plan"}),
 		Action: connect.Action(env, 1, 2, func(c *cli.Context, common connect.Options) (err error) {

@@ -36,6 +36,11 @@ func (u *undoing) carryOut(ctx context.Context, plan rerun.Plan) error {
 	if plan.Breaks && !u.selection.Force {
 		return u.stopped(plan, rerun.ErrInvariant)
 	}
+	if plan.Stranded > 0 && !u.selection.Force {
+		return &core.Failure{Code: codeRefused, Message: fmt.Sprintf("the undo would delete %s, but not "+
+			"all that the same calls have deleted comes back, so data that they have moved would be in "+
+			"neither place. Undo the later calls first, or add --force", counted(plan.Stranded, "new row"))}
+	}
 	var err error
 	u.meter.Step("restoring", int64(plan.Left()), progress.Rows)
 	for isDone := false; err == nil && !isDone; {

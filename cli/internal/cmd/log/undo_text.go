@@ -72,6 +72,8 @@ func (p *undoPlan) advice() string {
 	flags, rows := "--confirm", counted(p.Left(), "row")
 	if p.Breaks && !p.run.selection.Force {
 		flags, how = "--force "+flags, how+", and breaks the invariant"
+	} else if p.Stranded > 0 && !p.run.selection.Force {
+		flags, how = "--force "+flags, how+", and deletes moved data that does not come back"
 	}
 	if p.Changed > 0 && !p.run.skips {
 		flags, rows = "--skip-changed "+flags, "the other "+rows
@@ -89,11 +91,6 @@ func printExpired(w io.Writer, n int) {
 func printWarnings(w io.Writer, p rerun.Plan) {
 	if p.Partial > 0 {
 		fmt.Fprintf(w, "undone only in part: %s\n", counted(p.Partial, "call"))
-	}
-	if p.Stranded > 0 {
-		fmt.Fprintf(w, "warning: the undo deletes %s, but not all that the same calls have deleted "+
-			"comes back; data that they have moved is then in neither place\n",
-			counted(p.Stranded, "new row"))
 	}
 	if p.Rewritten > 0 {
 		fmt.Fprintf(w, "warning: written or deleted again after this undo, last in entry %d: %s; they "+

@@ -222,7 +222,7 @@ func (l *undoLoad) attempt(ctx context.Context, o *undoOrder) (string, error) {
 	}
 	words := "log undo " + o.words() + " --keep history --confirm --output json"
 	if o.skips {
-		words += " --skip-changed"
+		words += " --skip-changed --force" // a call may have deleted one row and added another
 	}
 	limit := whole.Patience
 	if l.rand.IntN(5) == 0 {
