@@ -269,7 +269,7 @@ func (r *restorer) accept(ctx context.Context, m resolve.Machine, g *directory.G
 		return &core.Failure{Code: directory.CodeExists, Message: fmt.Sprintf("machine %s was "+
 			"restored before, as of entry %d, and lacks later ones that are archived. That is right "+
 			"after a restore to an earlier moment; only if you want those entries, drop the machine "+
-			"and repeat the command", m.Name, g.History.From)}
+			"and run: %s", m.Name, g.History.From, r.commandFor(m))}
 	}
 	quote.Fprintf(r.Err, "machine %s was restored before\n", m.Name)
 	r.present = append(r.present, m.Name)
@@ -299,13 +299,9 @@ func (r *restorer) find(ctx context.Context, name string) (*directory.Group, err
 
 // begin uploads the backup of a machine.
 func (r *restorer) begin(ctx context.Context, m resolve.Machine) (*forming, error) {
-	if r.isOriginal {
+	if r.isOriginal || r.hasAwaited && !m.IsLate && r.initial.Awaited(m.Name) == nil {
 		return nil, fmt.Errorf("it was dropped after the backup; to bring it back, run: %s",
 			r.commandFor(m))
-	}
-	if r.hasAwaited && !m.IsLate && r.initial.Awaited(m.Name) == nil {
-		quote.Fprintf(r.Err, "warning: machine %s was dropped or given up in this cluster, and is "+
-			"restored again; if you do not want it, drop it again\n", m.Name)
 	}
 	file, err := m.Open(ctx)
 	if err != nil {

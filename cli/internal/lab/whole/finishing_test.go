@@ -147,7 +147,12 @@ func TestOfflineRestoreIsNotFinishedAtALaterMoment(t *testing.T) {
 		for _, machine := range []string{"--all ", "shop "} {
 			for _, source := range []string{l.url + " --at latest", "DIR/harm.tar"} {
 				again()
-				l.o.exits(exit.OK, "1", "machine restore "+machine+source, "another moment")
+				line := "machine restore " + machine + source
+				if line == "machine restore --all DIR/harm.tar" {
+					l.o.exits(exit.Usage, "1", line, "run: tidelock machine restore shop ")
+					continue
+				}
+				l.o.exits(exit.OK, "1", line, "another moment")
 				l.o.says("1", "query get k --on-machine shop", "shop-harm")
 			}
 		}

@@ -78,7 +78,7 @@ func TestRestoreOfAllDoesNotTakeAnEarlierStateAsDone(t *testing.T) {
 		o.says("1", "machine restore --all "+file, "the writes in the archived log are left out")
 		o.says("1", "machine restore --all "+url, "lacks later ones that are archived")
 		h.drop("a")
-		o.says("1", "machine restore --all "+url, "OK restored=1")
+		o.says("1", "machine restore a "+url, "OK machine=a")
 		h.wantSum("a", 1)
 	})
 }

@@ -300,15 +300,17 @@ func (l location) wantChosen(choice resolve.Choice, want string) {
 	}
 }
 
-func TestRestoreOfAllNamesWhatWasDroppedOrGivenUp(t *testing.T) {
+func TestRestoreOfAllBringsBackNothingThatWasDroppedOrGivenUp(t *testing.T) {
 	withLostTenants(t, nil, func(h hosting, o operator) {
 		o.says("123", "cluster snapshot save DIR/all.tar --all", "OK")
 		h.restoreDefault(h.Dir+"/all.tar", 1, 2, 3)
 		const all = "machine restore --all DIR/all.tar"
 		o.says("123", "machine drop a --unrestored --confirm a", "OK")
-		o.says("123", all, "warning: machine a was dropped or given up")
+		o.exits(exit.Failed, "123", all, "to bring it back, run: tidelock machine restore a ")
 		o.says("123", "machine drop b --confirm b", "OK")
-		o.says("123", all, "warning: machine b was dropped or given up")
+		o.exits(exit.Failed, "123", all, "2 of 2 machines were not restored")
+		o.says("123", "machine restore a DIR/all.tar", "OK")
+		o.says("123", "machine restore b DIR/all.tar", "OK")
 		o.says("123", all, "OK restored=0 present=2")
 	})
 }
@@ -460,7 +462,13 @@ func TestOlderBackupBringsTheMachinesOfItsTime(t *testing.T) {
 		l.Pass(20 * time.Second)
 		l.o.says("1", "machine drop gone --confirm gone", "OK")
 		l.CreateMachine("late", teller, 1)
+		l.CreateMachine("gone", teller, 1)
+		l.o.says("1", "call put k second --on-machine gone", "OK")
 		l.write("new")
+		l.o.says("1", "machine restore first "+file+" --of gone", "OK")
+		if got := l.o.run("1", "query get k --on-machine first"); strings.Contains(got, "second") {
+			t.Errorf("got %s of a later machine of that name", got)
+		}
 		l.o.says("1", "machine restore then "+file+" --of shop", "OK")
 		l.o.says("1", "query get k --on-machine then", "shop-old")
 		l.loseDisks([]core.NodeID{1}, file, "(gone and shop)")

@@ -25,7 +25,8 @@ import (
 // refused if the default machine has gone on there, or if the nodes have noted a time of --at.
 //
 // Beside a recorded moment, a relative --at is refused, because it has moved on since the restore,
-// and so is an --at that gives --all other states. Any other choice of the user gets a warning.
+// and so is an --at that gives --all other states. --all never takes a backup of another moment.
+// Whoever names another time, or one machine, gets that state and a warning.
 
 // isChosen reports whether the restore has recorded the state of an unrestored machine. g may be
 // nil.
@@ -218,12 +219,19 @@ func (o opener) checkMoment(
 				return nil, err
 			}
 			// The default machine has the same state at all moments at which it was idle.
-			if g := o.Directory.Awaited(m.Name); r.NamesMoment() && departs(g, b) {
-				_ = b.Close() // it was only read
-				return nil, errRecorded(r, "--all", g)
+			switch g := o.Directory.Awaited(m.Name); {
+			case r.NamesMoment() && departs(g, b):
+				err = errRecorded(r, "--all", g)
+			case !r.NamesMoment() && !isNewest && g != nil && (departs(g, b) || isOther && !isChosen(g)):
+				err = exit.Usagef("the backup is of another moment than this cluster was restored to; use "+
+					"the source of that restore, or for this state run: tidelock machine restore %s %s",
+					m.Name, c.Words)
+			default:
+				o.warnOfMoment(m.Name, b, isOther)
+				return b, nil
 			}
-			o.warnOfMoment(m.Name, b, isOther)
-			return b, nil
+			_ = b.Close() // it was only read
+			return nil, err
 		}
 	}
 	return nil

@@ -13,7 +13,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/backupurl"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment/source"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // openMoment lists the machines that a cluster had at a moment.
@@ -92,9 +91,7 @@ func (o opener) addNamed(
 	if err != nil {
 		return err
 	}
-	if c.Doubt = listed.Doubt; c.Doubt != nil {
-		quote.Fprintf(o.Err, "warning: later creations of machines may be unknown: %v\n", c.Doubt)
-	}
+	c.Doubt = listed.Doubt
 	err = l.addAll(ctx, c, slices.Concat(listed.Machines, listed.Dropped))
 	for i, m := range c.Machines {
 		if slices.Contains(listed.Dropped, m.Group) {

@@ -175,7 +175,7 @@ func (o opener) oneOfSource(ctx context.Context, r source.Request, c Choice) (*B
 	if !r.IsZero() {
 		return replay(ctx, r, m, reporting(moment.Options{}, o.Streams))
 	}
-	found, err := r.Locate(ctx, m)
+	found, err := locateListed(ctx, r, m)
 	if err != nil {
 		return nil, err
 	}

@@ -77,9 +77,6 @@ func (o opener) describe(s archive.Schedule, c backupurl.Cluster) {
 		quote.Fprintf(o.Err, "the backup of %s is from %s; machines that were created or dropped "+
 			"later count only if the nodes have recorded that\n", core.DefaultMachine, clock(c.Meta.Taken))
 	}
-	if c.Doubt != nil {
-		quote.Fprintf(o.Err, "warning: later creations and drops are unknown: %v\n", c.Doubt)
-	}
 	for _, g := range c.Dropped {
 		quote.Fprintf(o.Err, "machine %s was dropped later, and is left out; its backups are in %s\n",
 			g.Name, backupurl.OfMachine(s, g.Name))
@@ -101,6 +98,31 @@ func replacedAt(ctx context.Context, bucket archive.Bucket, name string) (at tim
 		at = list[i].Time
 	}
 	return at, backupurl.StoreFailure(err)
+}
+
+// locateListed is Locate for a request without a moment. If that names a replaced backup, a machine
+// is the one that the backup lists, and not a later one of the same name.
+func locateListed(
+	ctx context.Context, r source.Request, m source.Machine,
+) (none backupurl.Located, _ error) {
+	s, file, err := backupurl.Parse(r.Path(), os.Getenv)
+	if err != nil || m.Name == "" {
+		return r.Locate(ctx, m)
+	}
+	var listed backupurl.Cluster
+	at, err := replacedAt(ctx, s.Bucket, file)
+	if !at.IsZero() {
+		listed, err = backupurl.ReadOwnCluster(ctx, s.Bucket, file)
+	}
+	if err != nil {
+		return none, err
+	}
+	for _, g := range listed.Machines {
+		if g.Name == m.Name {
+			m.History = g.History.ID
+		}
+	}
+	return r.Locate(ctx, m)
 }
 
 // fetchLocated opens the result of Locate for a request without a moment. If that names a replaced
