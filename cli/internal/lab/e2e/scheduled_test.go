@@ -47,7 +47,7 @@ func restoreURL(t *testing.T, url string, code exit.Code, text string) *Cluster 
 	c := programs.newCluster(t, 1)
 	n := c.Node(1)
 	n.args = append(n.flags(), "--cluster", "restored")
-	words := append([]string{"restore", url, "--old-cluster-gone"}, n.args...)
+	words := append([]string{"restore", url}, n.args...)
 	check(t, programs.Start(t, c.Dir, "tidelock", words...), code, text)
 	return c
 }
@@ -181,7 +181,7 @@ func TestColdBackupsDoNotStopARestore(t *testing.T) {
 		c = programs.newCluster(t, 1)
 		n := c.Node(1)
 		n.args = append(n.flags(), "--cluster", word, "--backup", url)
-		words := append([]string{"restore", url}, n.args...)
+		words := append([]string{"restore", url, "--old-cluster-gone"}, n.args...)
 		check(t, programs.Start(t, c.Dir, "tidelock", words...), exit.OK, "(shop) are not restored yet")
 		n.Restart(t)
 		c.Client(t, "machine", "restore", "--all", url).Want(t, exit.OK, "OK restored=1")

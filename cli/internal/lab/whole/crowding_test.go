@@ -165,8 +165,12 @@ func TestFullClusterIsRestoredIntoAnEqualOne(t *testing.T) {
 			o.Pass(5 * time.Second)
 			if isListed { // so the cluster is not empty
 				o.CreateMachine("locks", adder, 3)
+				o.says("1", "machine restore --all DIR/all.tar", "OK restored=2")
+				continue
 			}
-			o.says("1", "machine restore --all DIR/all.tar", "OK restored=2")
+			for _, name := range []string{"bulk", "shop"} {
+				o.says("1", "machine restore "+name+" DIR/all.tar", "OK machine="+name)
+			}
 		}
 	})
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/files"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/backupset"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment/source"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/resolve"
 	"github.com/tidelock-raft/tidelock/core"
@@ -312,6 +314,33 @@ func TestRestoreOfAllBringsBackNothingThatWasDroppedOrGivenUp(t *testing.T) {
 		o.says("123", "machine restore a DIR/all.tar", "OK")
 		o.says("123", "machine restore b DIR/all.tar", "OK")
 		o.says("123", all, "OK restored=0 present=2")
+	})
+}
+
+func TestRestoreOfAllTakesAMachineThatWasCreatedDuringTheBackup(t *testing.T) {
+	withFleet(t, 3, nil, func(t *testing.T, f *fleet) {
+		o, content := operator{f.Cluster}, map[string][]byte{}
+		var m backupset.Manifest
+		for _, name := range []string{core.DefaultMachine, "late"} {
+			if name == "late" {
+				f.CreateMachine(name, teller, 3)
+			}
+			o.says("123", "cluster snapshot save DIR/one --force --on-machine "+name, "OK")
+			content[name] = must(os.ReadFile(f.Dir + "/one"))
+			meta := must(files.VerifyBackup(f.Dir+"/one", nil))
+			m.Machines = append(m.Machines, backupset.Machine{
+				Name: name, History: meta.History.ID, Index: meta.Snapshot.Index, Replicas: 3,
+				Bytes: int64(len(content[name])),
+			})
+		}
+		f.Check(files.Replace(f.Dir+"/all.tar", func(w io.Writer) error {
+			return backupset.Write(w, m, time.Now(), func(w io.Writer, one backupset.Machine) error {
+				_, err := w.Write(content[one.Name])
+				return err
+			})
+		}))
+		f.loseDisks([]core.NodeID{1, 2, 3}, f.Dir+"/all.tar", "(late)")
+		o.says("123", "machine restore --all DIR/all.tar", "OK restored=1")
 	})
 }
 
