@@ -69,7 +69,7 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 			Name: "partial", DisableDefaultText: true,
 			Usage: "go on although the backup lacks machines",
 		}, &cli.BoolFlag{
-			Name: goneFlag, DisableDefaultText: true,
+			Name: goneFlag, DisableDefaultText: true, Category: "identity and peers",
 			Usage: "take over the --backup URL of a cluster of another name, which will not run again",
 		}, &cli.DurationFlag{
 			Name: "timeout", Value: defaultTimeout,
