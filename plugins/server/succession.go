@@ -47,7 +47,7 @@ func (c Config) successionName() string {
 // configuration file has the same names on any host.
 func (c Config) provenName(ctx context.Context) string {
 	n := discovery.Network{Resolve: c.Discovery.Resolve}
-	if c.discovers() && !n.Leads(ctx, c.Discovery.Names, string(c.discoveryAddress())) {
+	if c.discovers() && !n.Lists(ctx, c.Discovery.Names, string(c.discoveryAddress())) {
 		return ""
 	}
 	return c.successionName()

@@ -359,7 +359,7 @@ func strangerJob(s *site) {
 	h.await(`^OK`, "RAFT_TOKEN= raft-client put a b --endpoints 127.0.0.1:8101")
 	alone.Stop(s.t)
 	h.run("sed '/^backup/d' %s >own.ini", configFile).ok()
-	h.node = h.background("raft-node --config own.ini --data own --discover " + h.ip)
+	h.node = h.background("raft-node --config own.ini --insecure --data own --discover " + h.ip)
 	h.awaitProbe("readyz")
 	s.join()
 	why := s.entrance.run("raft-client cluster why")

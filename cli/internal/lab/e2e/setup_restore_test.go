@@ -65,6 +65,10 @@ func drillJob(s *site) {
 		}
 	}
 	h.run("%s %s --cluster drill", restoreLine, backupURL).exits(exit.Usage, `another --backup URL`)
+	startDrill("")
+	h.await(`is not among those of --discover`, "curl -sk https://%s:8101/readyz", h.ip)
+	h.run("%s %s", restoreLine, backupURL).exits(exit.Failed, `needs a --discover of its own`)
+	s.voter.run("raft-client cluster status").is(`^3 voters, tolerates 1 failure; 1 learner;`)
 	startDrill("--discover " + drillName)
 	h.run("%s %s %s", restoreLine, backupURL, h.flags).exits(exit.Usage, `another --backup URL`)
 	startDrill("--discover " + drillName + " --backup " + drillURL)

@@ -17,23 +17,18 @@ const maxShownAddresses = 5
 // advertised address.
 //
 // The node need not reach itself, which NAT may prevent. But if it has answered at an address of
-// the names, it is listed too: /etc/hosts often gives a host's own name another address than DNS
-// does, as on Debian and in a container.
+// the names, it is listed too: in a container, /etc/hosts gives the host's name another address than
+// DNS does.
 func (a *Agent) whyUnlisted(ctx context.Context, s *survey) string {
 	if own := s.find(a.process); len(s.named) == 0 || own != nil && own.isUnderName {
 		return "" // without addresses there is nothing to join, and the failures say why
 	}
-	host, port, _ := net.SplitHostPort(a.config.Address)
-	own, err := a.client.addressesOf(ctx, host)
-	for _, address := range s.named {
-		host, namedPort, _ := net.SplitHostPort(address)
-		named, _ := a.client.addressesOf(ctx, host) // an IP address, or localhost
-		isOwn := func(ip netip.Addr) bool { return slices.Contains(own, ip) }
-		if namedPort == port && slices.ContainsFunc(named, isOwn) {
-			return ""
-		}
-	}
-	if err != nil {
+	limited, cancel := context.WithTimeout(ctx, a.client.Timeout)
+	defer cancel()
+	switch isListed, err := a.client.lists(limited, s.named, a.config.Address); {
+	case isListed:
+		return ""
+	case err != nil:
 		return fmt.Sprintf("its advertised address %s does not resolve here; set --advertise to its "+
 			"address in --discover", a.config.Address)
 	}
@@ -46,14 +41,43 @@ func (a *Agent) whyUnlisted(ctx context.Context, s *survey) string {
 		"needs a --discover of its own", a.config.Address, strings.Join(shown, ", "))
 }
 
+// Lists reports whether one of some names resolves to the address of a node on this host. All are
+// host:port. It dials nothing.
+func (n Network) Lists(ctx context.Context, names []string, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	c := newClient(n)
+	defer c.close()
+	isListed, _ := c.lists(ctx, names, address)
+	return isListed
+}
+
+// lists is Network.Lists. The error says that address does not resolve.
+func (c *client) lists(ctx context.Context, names []string, address string) (bool, error) {
+	host, port, _ := net.SplitHostPort(address)
+	own, err := c.addressesOf(ctx, host)
+	if net.ParseIP(host) == nil && slices.ContainsFunc(own, netip.Addr.IsLoopback) {
+		local, _ := net.InterfaceAddrs() // Debian resolves the host's own name to 127.0.1.1
+		for _, a := range local {
+			if p, err := netip.ParsePrefix(a.String()); err == nil && !p.Addr().IsLoopback() {
+				own = append(own, p.Addr())
+			}
+		}
+	}
+	isOwn := func(ip netip.Addr) bool { return slices.Contains(own, ip) }
+	return slices.ContainsFunc(names, func(name string) bool {
+		host, itsPort, _ := net.SplitHostPort(name)
+		named, _ := c.addressesOf(ctx, host) // a name that does not resolve lists nothing
+		return name == address || itsPort == port && slices.ContainsFunc(named, isOwn)
+	}), err
+}
+
 // addressesOf returns the IP addresses of a host.
 func (c *client) addressesOf(ctx context.Context, host string) (list []netip.Addr, err error) {
 	texts := []string{host}
 	if host == "localhost" {
 		texts = []string{"127.0.0.1", "::1"}
 	} else if _, notIP := netip.ParseAddr(host); notIP != nil {
-		ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-		defer cancel()
 		texts, err = c.Resolve(ctx, host)
 	}
 	for _, text := range texts {

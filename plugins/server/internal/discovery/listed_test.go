@@ -10,7 +10,8 @@ import (
 
 func TestWhyUnlisted(t *testing.T) {
 	resolve := func(_ context.Context, host string) ([]string, error) {
-		if ips := map[string][]string{"a": {"10.0.0.1"}, "debian": {"127.0.1.1"}}[host]; ips != nil {
+		known := map[string][]string{"a": {"203.0.113.1"}, "debian": {"127.0.1.1"}}
+		if ips := known[host]; ips != nil {
 			return ips, nil
 		}
 		return nil, errors.New("no such host")
@@ -21,15 +22,15 @@ func TestWhyUnlisted(t *testing.T) {
 		hasAnswered bool
 		want        string
 	}{
-		{"10.0.0.1:9000", "10.0.0.2:9000 10.0.0.1:9000", false, listed},
-		{"a:9000", "10.0.0.1:9000", false, listed},
+		{"203.0.113.1:9000", "203.0.113.2:9000 203.0.113.1:9000", false, listed},
+		{"a:9000", "203.0.113.1:9000", false, listed},
 		{"127.0.0.1:9000", "localhost:9000", false, listed},
 		{"[2001:db8::1]:9000", "[2001:DB8:0::1]:9000", false, listed},
-		{"debian:9000", "10.0.0.1:9000", true, listed},
-		{"debian:9000", "10.0.0.1:9000", false, unlisted},
-		{"a:9000", "10.0.0.2:9000", false, unlisted},
-		{"a:9100", "10.0.0.1:9000", false, unlisted},
-		{"b:9000", "10.0.0.1:9000", false, "does not resolve"},
+		{"debian:9000", "203.0.113.1:9000", true, listed},
+		{"debian:9000", "203.0.113.1:9000", false, unlisted},
+		{"a:9000", "203.0.113.2:9000", false, unlisted},
+		{"a:9100", "203.0.113.1:9000", false, unlisted},
+		{"b:9000", "203.0.113.1:9000", false, "does not resolve"},
 	} {
 		a := &Agent{
 			config: Config{Address: c.own}, process: 1,
