@@ -27,7 +27,7 @@ const (
 	OpPlace  Op = "place"  // Group, Epoch (the current one), Replicas, Leader; Skip
 	OpResize Op = "resize" // as OpPlace, with more or fewer Replicas; needs feature level 4
 	OpMove   Op = "move"   // as OpResize, with any Replicas; needs feature level 7
-	OpAccept Op = "accept" // Group, Epoch: it needs no more replicas; needs feature level 5
+	OpAccept Op = "accept" // Group, Epoch: it needs no more replicas than Wanted; feature level 5
 
 	OpStall   Op = "stall"   // Group, Epoch, Stalled; needs feature level 4
 	OpRelease Op = "release" // Group, Epoch, Node: its replica is not a member; likewise
@@ -67,6 +67,9 @@ type Change struct {
 	// Skip only removes the group's first move from the plan, because that move has become
 	// impossible.
 	Skip bool `json:"skip,omitempty"`
+
+	// Wanted is the new Group.Wanted for OpAccept. Any but zero needs core.LevelWantedAgain.
+	Wanted int `json:"wanted_replicas,omitempty"`
 
 	// Small is Group.Small for the move that OpPlace, OpResize or OpMove begins.
 	Small bool `json:"small,omitempty"`

@@ -105,8 +105,8 @@ type Group struct {
 	// that has enough nodes. Both need feature level 5.
 	Wanted      int  `json:"wanted_replicas,omitempty"`
 	WantedLater bool `json:"wanted_later,omitempty"`
-	// Grows means that a recovery has lowered the number of replicas, and the leader of
-	// core.DefaultGroup raises it to Wanted once there are enough nodes. It needs feature level 8.
+	// The leader of core.DefaultGroup raises the number to Wanted once there are enough nodes. A
+	// leader of 0.9 does so only with Grows, which needs feature level 8.
 	Grows bool `json:"grows,omitempty"`
 
 	// From holds the replicas from before an unsettled move. If the move is Cancelled, the leader

@@ -77,7 +77,8 @@ type Request struct {
 	// feature level 7.
 	Nodes []core.NodeID `json:"nodes,omitzero"`
 
-	// Wanted and WantedLater are those of Group, for Restore. They need feature level 5.
+	// Wanted and WantedLater are those of Group, for Restore. They need feature level 5. Set takes
+	// Wanted beside the Replicas that the machine has already, from core.LevelWantedAgain on.
 	Wanted      int  `json:"wanted_replicas,omitempty"`
 	WantedLater bool `json:"wanted_later,omitempty"`
 

@@ -79,7 +79,8 @@ func (d *Directory) resize(c *Change, e *core.Entry) *core.Failure {
 	return nil
 }
 
-// accept makes the number of replicas of a group the one that it should have.
+// accept makes the number of replicas of a group the one that it should have, or the one that it
+// should have until the cluster has grown.
 func accept(d *Directory, c *Change, _ *core.Entry) *core.Failure {
 	g, f := d.edited(c.Group, Ready)
 	if f != nil {
@@ -88,7 +89,7 @@ func accept(d *Directory, c *Change, _ *core.Entry) *core.Failure {
 	if c.Epoch != g.Epoch {
 		return refusal(CodeOutdated, "machine %s was placed again meanwhile", g.Name)
 	}
-	g.Wanted, g.WantedLater, g.Grows = 0, false, false
+	g.Wanted, g.WantedLater, g.Grows = c.Wanted, c.Wanted != 0, false
 	d.set(g)
 	return nil
 }
@@ -103,7 +104,7 @@ func (g *Group) WantedReplicas() int {
 func (r *Request) checkWanted() error {
 	switch {
 	case r.Wanted == 0:
-	case r.Verb != Restore:
+	case r.Verb != Restore && (r.Verb != Set || r.Replicas == 0):
 		return fmt.Errorf("the verb %.64q takes no wanted_replicas", r.Verb)
 	case r.Wanted%2 != 1 || r.Wanted > MaxReplicas:
 		return fmt.Errorf("wanted_replicas must be odd and from 1 to %d, got %d", MaxReplicas, r.Wanted)

@@ -74,6 +74,7 @@ func TestWantedReplicasStayUntilTheyAreReachedOrAccepted(t *testing.T) {
 		"cancelled": {[]Change{grow, {Op: OpCancel}, reportOf(10, 3, 1, 2, 3)}, 5},
 		"shrunk":    {[]Change{resizing(1, 2), reportOf(10, 2, 2)}, 0},
 		"accepted":  {[]Change{{Op: OpAccept, Group: 10, Epoch: 1}}, 0},
+		"postponed": {[]Change{{Op: OpAccept, Group: 10, Epoch: 1, Wanted: 7}}, 7},
 	} {
 		if got := after(t, d, c.changes...).Group(10).Wanted; got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)

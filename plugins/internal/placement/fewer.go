@@ -12,11 +12,16 @@ func LacksOne(g *directory.Group) bool {
 	return g.Wanted == len(g.Replicas)+1 && !g.WantedLater
 }
 
-// Grows reports whether a group gets further replicas by itself, once nodes can take them: it
-// LacksOne, or was recovered with fewer than it had.
-func Grows(g *directory.Group) bool {
-	wasRecoveredWithFewer := g.Grows && g.Wanted > len(g.Replicas)
-	return LacksOne(g) || wasRecoveredWithFewer
+// Grows reports whether a group is to get further replicas, as soon as nodes can take them all.
+func Grows(d *directory.Directory, g *directory.Group) bool {
+	if len(g.Replicas) >= g.Wanted {
+		return false
+	}
+	undrained := 0
+	for _, n := range d.Nodes {
+		undrained += rank(!n.Draining)
+	}
+	return !g.WantedLater || undrained >= g.Wanted
 }
 
 // NewOrFewer is New, but leaves out one replica if only a node that is down, has not answered

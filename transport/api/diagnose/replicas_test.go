@@ -14,8 +14,8 @@ func TestMachineWithFewerReplicasThanWantedIsReported(t *testing.T) {
 		remedy  string // the first one; empty: no finding
 	}{
 		{0, false, ""},
-		{3, false, "machine set m0 --replicas 3"},
-		{3, true, "machine set m0 --replicas 3"},
+		{3, false, "wait until"},
+		{3, true, "wait until"},
 		{5, false, "cluster add"},
 		{5, true, ""},
 	} {

@@ -31,7 +31,7 @@ const defaultReplicas = 3
 func newRestore(env connect.Env) *cli.Command {
 	recorded := program.Flags("directory", &cli.IntFlag{
 		Name: "wanted-replicas", DefaultText: "--replicas",
-		Usage: "odd `NUMBER` of replicas that cluster why is to ask for",
+		Usage: "odd `NUMBER` of replicas that it gets once there are enough nodes",
 	}, &cli.StringFlag{
 		Name: "like",
 		Usage: "the machine's `TEMPLATE`, which shows a push the versions that it has missed, and " +

@@ -107,7 +107,7 @@ func (o *operator) cure() {
 		o.deleteSetAside()
 		o.restoreMembers()
 		o.restoreAddresses()
-		o.restoreReplicas()
+		o.awaitReplicas()
 		o.checkQuiet()
 	})
 }

@@ -187,7 +187,7 @@ func TestFullNodeIsReplacedByAnEqualOne(t *testing.T) {
 	})
 }
 
-func TestAdviceToRegainReplicasIsFollowedInAFullCluster(t *testing.T) {
+func TestMachinesRegainTheirReplicasInAFullCluster(t *testing.T) {
 	withLittleMemory(t, 3, func(t *testing.T, o operator) {
 		o.heap("shop", 3, 25)
 		o.heap("bulk", 3, 80)
@@ -204,10 +204,7 @@ func TestAdviceToRegainReplicasIsFollowedInAFullCluster(t *testing.T) {
 		o.Pass(5 * time.Second)
 		o.says("1", "machine restore --all DIR/all.tar --replicas 1", "OK restored=2")
 		for _, name := range []string{"shop", "bulk"} {
-			o.Pass(5 * time.Second)
-			advice := "machine set " + name + " --replicas 3"
-			o.says("1", "cluster why", advice)
-			o.says("1", advice, "OK")
+			o.awaitReplicas(name, 3)
 		}
 	})
 }

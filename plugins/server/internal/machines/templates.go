@@ -61,6 +61,7 @@ type template struct {
 	*script
 	maxSize    int64 // zero: no limit
 	replicas   int
+	wanted     int  // directory.Group.Wanted
 	growsLater bool // it has the default number of replicas of a cluster of this size
 }
 
@@ -86,6 +87,7 @@ func (ts *templates) read(ctx context.Context, name string) (t template, err err
 	t.replicas, t.growsLater = placement.DefaultReplicas(len(memberIDs(ts.cluster))), true
 	if g := ts.cluster.Directory().Group(id); g != nil {
 		t.replicas, t.growsLater = max(len(g.Replicas)-1, 0)|1, g.WantedLater
+		t.wanted = g.Wanted
 		if placement.LacksOne(g) {
 			t.replicas = g.Wanted
 		}

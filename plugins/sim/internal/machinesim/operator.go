@@ -69,6 +69,9 @@ func (p *process) create(name string, replicas int, items []byte, replaces core.
 		return
 	}
 	g.Replaces = replaces
+	if replaces == 0 && replicas < 5 && g.ID%4 == 0 { // as in a cluster that was too small for it
+		g.Wanted, g.WantedLater = replicas+2, true
+	}
 	if items == nil {
 		g.Seed.Install, items = []byte(install), []byte(install)
 	} else {

@@ -8,7 +8,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
-	"github.com/tidelock-raft/tidelock/plugins/internal/placement"
 	"github.com/tidelock-raft/tidelock/plugins/internal/reconcile"
 	"github.com/tidelock-raft/tidelock/plugins/sim/internal/virtual"
 )
@@ -140,12 +139,22 @@ func (w *world) groupUnrest(g *directory.Group) error {
 		return fmt.Errorf("leader %d has the members %v at epoch %d", leader.id, members, s.Epoch)
 	case w.truth.HasLost(g.Replicas) && len(w.candidates(g)) >= len(g.Replicas):
 		return errors.New("it is not repaired")
-	case placement.LacksOne(g) && !w.truth.HasLost(g.Replicas) && len(w.candidates(g)) >= g.Wanted:
-		return errors.New("it lacks its last replica")
+	case len(g.Replicas) < g.Wanted && !w.truth.HasLost(g.Replicas) && w.hasNodesFor(g):
+		return errors.New("it lacks replicas that it wants")
 	case !leader.policy(g.ID).Floor.Covers(floor):
 		return fmt.Errorf("it has the floor %+v, want %+v", leader.policy(g.ID).Floor, floor)
 	}
 	return nil
+}
+
+// hasNodesFor reports whether a group can have the replicas that it wants. One that waits for the
+// cluster to grow does not count on a drained node.
+func (w *world) hasNodesFor(g *directory.Group) bool {
+	nodes := w.candidates(g)
+	if g.WantedLater {
+		nodes = slices.DeleteFunc(nodes, isDraining)
+	}
+	return len(nodes) >= g.Wanted
 }
 
 // candidates returns the nodes that have a replica of a group, or could get one.

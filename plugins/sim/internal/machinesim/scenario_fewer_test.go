@@ -91,3 +91,17 @@ func TestSignUpGetsItsLastReplicaOnANewNode(t *testing.T) {
 		s.wantReplicas(id, 1, 2, 4)
 	}
 }
+
+func TestMachineGetsItsWantedReplicasWhenTheClusterGrows(t *testing.T) {
+	s := newScenario(t, 3)
+	c := s.creation("a", 1, 2, 3)
+	c.New.Wanted, c.New.WantedLater = 5, true
+	s.do(c)
+	s.addNode()
+	s.awaitRest()
+	s.wantReplicas(c.New.ID, 1, 2, 3)
+	s.write(c.New.ID, 1)
+	s.addNode()
+	s.end()
+	s.wantReplicas(c.New.ID, 1, 2, 3, 4, 5)
+}

@@ -27,7 +27,8 @@ func (w *world) learn(d *directory.Directory) {
 		}
 		if l := w.ledger(g.ID); l.size == 0 && isReady(g) {
 			l.size = len(g.Replicas)
-			if voters := l.members.With(core.Voter); len(voters)/2 < g.Wanted/2 && w.recoveries == 0 {
+			voters := l.members.With(core.Voter)
+			if len(voters)/2 < g.Wanted/2 && !g.WantedLater && w.recoveries == 0 {
 				w.Fail(ruleMajority, "group %d wants %d replicas, and is ready on %v", g.ID, g.Wanted, voters)
 			}
 		}

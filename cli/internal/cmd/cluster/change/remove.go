@@ -59,9 +59,11 @@ func moveAndRemove(
 		default:
 			status, _ := glance(ctx, s) // without it, all members count
 			staying := withoutDead(report.Members, d, status.Discovery)
-			if err = reduce(moving, o, c, d, leaving, staying); err == nil {
+			var reduced []*directory.Group
+			if reduced, err = reduce(moving, o, c, d, leaving, staying); err == nil {
 				err = drain(moving, o, c, d, leaving)
 			}
+			keepWanted(context.WithoutCancel(moving), o, c, reduced, fitting(staying))
 		}
 		return nil
 	})
@@ -172,38 +174,56 @@ func withoutDead(
 	})
 }
 
+// fitting returns the largest odd number of replicas that some members can hold.
+func fitting(members []core.MemberStatus) int { return (len(members) - 1) | 1 }
+
 // reduce gives each machine on the leaving nodes that has more replicas than members stay the
-// largest odd number that fits. It refuses to leave such a machine with a single replica.
+// fitting number. It refuses to leave such a machine with a single replica. It returns the groups
+// that it has begun to change, as they were before, also with an error.
 func reduce(
 	ctx context.Context, o Options, c *client.Client, d *directory.Directory,
 	leaving []core.NodeID, staying []core.MemberStatus,
-) error {
-	fitting := (len(staying) - 1) | 1
+) (reduced []*directory.Group, err error) {
+	n := fitting(staying)
 	for _, g := range d.Groups {
 		if g.State != directory.Ready || !holds(g, leaving) || len(g.Replicas) <= len(staying) {
 			continue
 		}
-		if fitting == 1 {
-			return &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("machine %s has %d replicas, and "+
-				"too few nodes would remain for more than one; add another node first, or give up the "+
+		if n == 1 {
+			return nil, &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("machine %s has %d replicas, "+
+				"and too few nodes would remain for more than one; add another node first, or give up the "+
 				"other copies with tidelock machine set %[1]s --replicas 1", g.Name, len(g.Replicas))}
 		}
 		if at := slices.IndexFunc(staying, isSilent); at >= 0 {
-			return &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("machine %s would need fewer "+
+			return nil, &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("machine %s would need fewer "+
 				"replicas, and node %d does not answer; start or remove that node first", g.Name,
 				staying[at].ID)}
 		}
-		quote.Fprintf(o.Err, "warning: too few nodes remain, so machine %s goes from %d replicas to %d; "+
-			"after adding nodes, run tidelock machine set %[1]s --replicas %[2]d\n", g.Name,
-			len(g.Replicas), fitting)
+		quote.Fprintf(o.Err, "too few nodes remain, so machine %s goes from %d replicas to %d\n", g.Name,
+			len(g.Replicas), n)
 		if o.Change.Plan {
 			continue
 		}
-		if _, err := c.SetMachine(ctx, g.Name, client.MachineSettings{Replicas: fitting}); err != nil {
-			return err
+		reduced = append(reduced, g)
+		if _, err := c.SetMachine(ctx, g.Name, client.MachineSettings{Replicas: n}); err != nil {
+			return reduced, err
 		}
 	}
-	return nil
+	return reduced, nil
+}
+
+// keepWanted has reduced groups grow back with the cluster. It follows the drain, because until
+// then they would grow back onto the leaving nodes. It fails below core.LevelWantedAgain.
+func keepWanted(
+	ctx context.Context, o Options, c *client.Client, reduced []*directory.Group, replicas int,
+) {
+	for _, g := range reduced {
+		s := client.MachineSettings{Replicas: replicas, Wanted: g.WantedReplicas()}
+		if _, err := c.SetMachine(ctx, g.Name, s); err != nil {
+			quote.Fprintf(o.Err, "after adding nodes, run tidelock machine set %s --replicas %d\n", g.Name,
+				s.Wanted)
+		}
+	}
 }
 
 // drain moves all replicas off the leaving nodes.

@@ -31,7 +31,7 @@ func TestDeadLearnersDoNotCountAsNodesThatStay(t *testing.T) {
 		o := Options{Change: core.Change{Plan: true}}
 		o.Err = &said
 		staying := withoutDead(members[:c.members], d, c.discovery)
-		if err := reduce(t.Context(), o, nil, d, five[3:], staying); err != nil {
+		if _, err := reduce(t.Context(), o, nil, d, five[3:], staying); err != nil {
 			said.WriteString(err.Error())
 		}
 		if !strings.Contains(said.String(), c.want) {
