@@ -116,6 +116,11 @@ func askAtAll() Step {
 		saying("with the --api-listen addresses of all nodes")
 }
 
+// adviseToAskAll adds the remedy of asking all nodes, for a report that may have come from that.
+func (f *Finding) adviseToAskAll() {
+	f.adviseIf(when(ifUnasked, nil, "some nodes were not asked"), askAtAll())
+}
+
 // addNode returns the command that adds a node.
 func addNode() Step {
 	return run("tidelock cluster add ID HOST:PORT").

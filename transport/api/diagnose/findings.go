@@ -58,6 +58,7 @@ func (v *View) Findings() []Finding {
 	})
 	v.quoteLogs(findings)
 	for i := range findings {
+		v.omitEmptyLosses(&findings[i])
 		v.adviseToRestoreFirst(&findings[i])
 		v.gateStops(&findings[i])
 		v.avoidStrangers(&findings[i])

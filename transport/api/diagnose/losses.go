@@ -176,13 +176,15 @@ func (a adviser) adviseToRemove(id core.NodeID) {
 // deleted only if each of its replicas is known, and belongs to a machine that works without it.
 func (a adviser) adviseOnRemoved(r *Replica) {
 	v, f := a.view, a.finding
-	keep := do(actRetire, "stop node %d, and keep its data directory", r.ID).at(r.ID)
+	keep := retire(r.ID)
 	held, isKnown := v.outside[r.ID]
 	isKnown = isKnown || r.Group.FeatureLevel < core.LevelDirectory
 	if !v.worksWithout(r.ID) || v.surveyErr != nil || !isKnown {
 		f.saw("no majority elsewhere has confirmed that it has the machines of this node")
-		f.advise(askAtAll().saying("do not delete its data directory, which may have the only copy of " +
-			"a machine; ask this node and the members together"))
+		if v.Leader == nil || v.surveyErr != nil {
+			f.adviseToAskAll()
+		}
+		f.advise(keep)
 		return
 	}
 	var needed, unlisted []string
@@ -203,7 +205,7 @@ func (a adviser) adviseOnRemoved(r *Replica) {
 		f.adviseIf(persists(), keep)
 	case needed != nil:
 		f.saw("it may have the only copy of %s", machineNames(needed))
-		f.advise(keep)
+		f.advise(a.saveAndRetire(r.ID, needed...)...)
 	case unlisted != nil:
 		f.saw("it has replicas of %s that the cluster does not list", machineNames(unlisted))
 		f.advise(keep)
@@ -211,6 +213,67 @@ func (a adviser) adviseOnRemoved(r *Replica) {
 		f.advise(do(actRetire, "stop it").at(r.ID), do(actDelete, "delete its data directory if you "+
 			"wish: each of its machines has a majority elsewhere").at(r.ID))
 	}
+}
+
+// retire returns the act of stopping a removed node, whose data may be needed.
+func retire(id core.NodeID) Step {
+	return do(actRetire, "stop node %d, and keep its data directory", id).at(id)
+}
+
+// saveAndRetire returns the steps that save the first of some machines from a removed node, as far
+// as it can read them, and stop it.
+func (a adviser) saveAndRetire(id core.NodeID, names ...string) (steps []Step) {
+	for _, own := range a.view.outside[id].Replicas {
+		if slices.Contains(names, own.Name) && isWhole(own) && len(steps) < maxAdvised {
+			steps = append(steps, a.save(id, own.Name))
+		}
+	}
+	return append(steps, retire(id))
+}
+
+// isWhole reports whether a replica is open, and has applied all of its log.
+func isWhole(r directory.Replica) bool {
+	return r.Error == "" && r.Quarantined == nil && r.LastIndex > 0 && r.AppliedIndex >= r.LastIndex
+}
+
+// omitEmptyLosses leaves a machine out of what lost nodes take with them, if the other nodes have
+// all its acknowledged writes.
+func (v *View) omitEmptyLosses(f *Finding) {
+	remedies := f.Remedies
+	f.Remedies, f.Next = []Remedy{}, []string{}
+	for _, r := range remedies {
+		isAfterLoss := r.If != nil && (r.If.Name == ifDisksLost || r.If.Name == ifHostsGone)
+		if l := r.Loses; isAfterLoss && l != nil && l.Machines != nil && l.Nodes != nil {
+			r.Loses = &Loss{slices.DeleteFunc(slices.Clone(l.Machines), func(name string) bool {
+				return v.outlasts(name, l.Nodes)
+			}), l.Nodes}
+			if len(r.Loses.Machines) == 0 {
+				r.Loses.Machines = r.LosesAll
+			}
+			if r.Loses.Machines == nil {
+				r.Loses = nil
+			}
+		}
+		f.Advise(r)
+	}
+}
+
+// outlasts reports whether each majority of a machine includes a voter that answers with its data,
+// and is not among some nodes. No change of voters can have passed all of these by, because it
+// needs a majority of the old voters too.
+func (v *View) outlasts(name string, nodes []core.NodeID) bool {
+	g := v
+	if name != core.DefaultMachine {
+		at := slices.IndexFunc(v.machines, func(m *machine) bool { return m.group.Name == name })
+		if at < 0 || v.machines[at].group.IsMoving() {
+			return false
+		}
+		g = v.machines[at].View
+	}
+	isChanging := slices.ContainsFunc(g.answered(), func(r *Replica) bool { return r.Group.Changing })
+	return len(g.Voters) > 0 && len(g.Outgoing) == 0 && !isChanging && g.spare(func(r *Replica) bool {
+		return slices.Contains(nodes, r.ID) || !r.hasData() || g.diskProblem(r) != ""
+	}) < 0
 }
 
 // save returns the command that saves the replica of a machine on a node that answers. It names the

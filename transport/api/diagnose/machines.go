@@ -27,7 +27,7 @@ func (v *View) withMachines(own []Finding) []Finding {
 		f.saw("%v", v.surveyErr)
 		switch {
 		case errors.Is(v.surveyErr, errOutsider):
-			f.advise(askAtAll())
+			f.adviseToAskAll()
 		case core.IsDenied(v.surveyErr):
 			f.advise(do(actLogIn, "ask again as a user who may list the machines"))
 		}

@@ -184,19 +184,23 @@ var machineCases = map[string]struct {
 			&directory.Group{ID: 30, Name: "s", State: directory.Ready, Replicas: []core.NodeID{4}})
 	}, "machine_no_quorum replica_fails removed", -1, []string{"the only copy of machine s",
 		"node 4 was removed from the cluster", "!start ", "!cluster recover", "!delete its",
-		"stop node 4, and keep", "!gives up"}},
+		"stop node 4, and keep", "!gives up", "snapshot save s-from-node-4.snap", "!why again"}},
 	"a removed node has nothing that is needed": {func(h *hosting) { h.removed(10, "m0") },
 		"removed", 1, []string{"delete its data directory if you wish"}},
+	"a node is removed from a cluster without machines": {func(h *hosting) {
+		h.removed(10, "m0")
+		h.Census, h.outside = directory.Census{Directory: &directory.Directory{}}, nil
+	}, "removed", 1, []string{"delete its data directory if you wish", "!cluster why"}},
 	"a removed node has an unlisted replica": {func(h *hosting) { h.removed(30, "s") },
 		"removed", 1, []string{"machine s that the cluster does not list", "!delete its"}},
 	"a removed node does not name its replicas": {func(h *hosting) {
 		h.removed(10, "m0")
 		h.outside = nil
-	}, "removed", 1, []string{"do not delete its data directory"}},
+	}, "removed", 1, []string{"keep its data directory"}},
 	"a removed node makes the survey": {func(h *hosting) {
 		h.removed(10, "m0")
 		h.Nodes = append(h.Nodes, h.outside...)
-	}, "survey_failed removed", 1, []string{"is no member", "do not delete its data directory"}},
+	}, "survey_failed removed", 1, []string{"is no member", "keep its data directory"}},
 	"the only replica is not open yet": {func(h *hosting) {
 		h.only(0, 1)
 		h.replica(0, 1).Error = "not yet"

@@ -198,7 +198,7 @@ func nobodyAnswers(v *View) []Finding {
 			f.Text = "no node answers here, and " + peerPortHint
 		}
 	}
-	f.advise(askAtAll())
+	f.adviseToAskAll()
 	f.advise(do(actStart, "start the nodes as before, on the same data directories"))
 	f.adviseIf(persists(), do(actFixNetwork, "let this host reach their client ports"))
 	return []Finding{f}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 // Reader says what the commands of findings need on the host of the one who reads them.
@@ -21,6 +23,9 @@ type Reader struct {
 
 // AdviseFor sets the reader of the findings. Without one, that is somebody on the host of a node.
 func (v *View) AdviseFor(r Reader) { v.reader = &r }
+
+// NoteInspected notes that the reader has had the data directory of a node checked for this report.
+func (v *View) NoteInspected(id core.NodeID) { v.inspected = append(v.inspected, id) }
 
 // fitToReader adds to the commands of a finding the flags that its reader needs.
 func (v *View) fitToReader(f *Finding) {

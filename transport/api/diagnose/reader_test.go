@@ -33,3 +33,16 @@ func TestCommandsHaveTheFlagsOfTheirReader(t *testing.T) {
 		}
 	}
 }
+
+func TestDirectoryThatWasCheckedIsNotToBeCheckedAgain(t *testing.T) {
+	h := newHosting()
+	h.kill(3)
+	v := h.view()
+	for _, isAdvised := range []bool{true, false} {
+		_, text := adviceOn(v, "down")
+		if strings.Contains(text, "why --data") != isAdvised || !strings.Contains(text, "--join") {
+			t.Errorf("got %s, want a check: %t", text, isAdvised)
+		}
+		v.NoteInspected(3)
+	}
+}

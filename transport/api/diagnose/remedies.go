@@ -111,9 +111,11 @@ const (
 	ifRefuses   = "refuses"    // the nodes exit when they are started
 	ifDisksLost = "disks_lost" // no copy of the data that the nodes had is left
 	ifDirGone   = "dir_gone"   // the node has no data directory any more, not even a damaged one
+	ifDataKept  = "data_kept"  // the node still has its data directory
 	ifFirstDisk = "first_disk" // the node has never had another data directory
 	ifHostsGone = "hosts_gone" // the nodes will never run again
 	ifChosen    = "chosen"     // a decision that the text describes
+	ifUnasked   = "unasked"    // the nodes, or else some, were not asked where they serve clients
 
 	ifKept = "history_kept" // of two histories, that of the nodes is to continue
 	ifNew  = "new_cluster"  // the cluster has never had data

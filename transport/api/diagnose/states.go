@@ -322,7 +322,7 @@ func removed(v *View, r *Replica) *Finding {
 	switch g := r.Group; {
 	case g == nil && r.Node.isIn(core.DiscoveryRemoved):
 		f.saw("its own status reports this")
-		f.advise(do(actRetire, "stop node %d, and keep its data directory", r.ID).at(r.ID))
+		f.advise(retire(r.ID))
 		return &f
 	case g == nil:
 		return nil

@@ -64,6 +64,9 @@ func (v *View) surveyOutside(ask AskFunc) {
 			continue
 		}
 		own, err := ask.census(r, directory.Request{Verb: directory.Survey, Stale: true})
+		if err == nil && !own.Directory.IsEnabled() { // no node has had a named machine
+			own.Nodes = []directory.Holding{{Node: r.ID}}
+		}
 		if err == nil && len(own.Nodes) == 1 && own.Nodes[0].Node == r.ID && own.Nodes[0].Error == "" {
 			v.held[r.Node] = own.Nodes[0]
 			if r.Node.Status.Cluster == v.home {

@@ -1,5 +1,7 @@
 package diagnose
 
+import "slices"
+
 var causeDown = declareCause(cause{
 	name: "down", severity: Error, subject: subjectNodes,
 	page:         "docs/operate/recover.md#a-node-is-lost",
@@ -25,11 +27,19 @@ func down(v *View, r *Replica) *Finding {
 	f.saw("%s", v.describeAbsence(r))
 	f.advise(v.restart(r))
 	inspect := run("tidelock cluster why --data DIR").as(actAskThere).at(r.ID)
-	if v.discovers(r.ID) { // it joins by itself if its directory is gone
-		f.adviseIf(when(ifRefuses, f.Nodes, "it exits at once"), inspect.saying("check its data"))
-	} else { // a directory that is only damaged may still have the only copy of a machine
-		f.adviseIf(when(ifDirGone, f.Nodes, "the data directory of node %d is gone", r.ID),
-			inspect.saying("make sure that no data is left"), v.startEmpty(r.ID))
+	refuses := when(ifRefuses, f.Nodes, "it exits at once")
+	isGone := when(ifDirGone, f.Nodes, "the data directory of node %d is gone", r.ID)
+	isInspected := slices.Contains(v.inspected, r.ID) ||
+		slices.Contains(v.inspected, 0) && len(v.silent()) == 1 // a directory that is gone names no node
+	switch {
+	case v.discovers(r.ID) && isInspected:
+		f.adviseIf(refuses, do(actFollowError, "do what its error says").at(r.ID))
+	case v.discovers(r.ID): // it joins by itself if its directory is gone
+		f.adviseIf(refuses, inspect.saying("check its data"))
+	case isInspected:
+		f.adviseIf(isGone, v.startEmpty(r.ID))
+	default: // a directory that is only damaged may still have the only copy of a machine
+		f.adviseIf(isGone, inspect.saying("make sure that no data is left"), v.startEmpty(r.ID))
 	}
 	if v.explainHealing(&f, r) {
 		f.adviseIf(hostsGone(r.ID), v.startReplacement(r))
@@ -83,13 +93,15 @@ func apiUnreachable(v *View, r *Replica) *Finding {
 		return nil
 	}
 	f := r.finding(severity, causeAPIUnreachable, text, r.ID)
+	var c *Condition
 	if r.Node == nil {
 		f.saw("it was not found at any address derived from %s, its peer address",
 			r.Member.Addr)
 	} else {
 		f.saw("%s: %s", r.Node.Endpoint, r.Node.reason())
+		c = when(ifUnasked, f.Nodes, "it does not serve clients at %s", r.Node.Endpoint)
 	}
-	f.advise(run("tidelock cluster why --endpoints %d=HOST:PORT", r.ID).as(actAskThere).
+	f.adviseIf(c, run("tidelock cluster why --endpoints %d=HOST:PORT", r.ID).as(actAskThere).
 		saying("with the address of its --api-listen"))
 	f.advise(do(actFixNetwork, "let this host reach the client port of node %d", r.ID).at(r.ID))
 	return &f

@@ -51,6 +51,8 @@ type View struct {
 	witnessAt string    // its endpoint
 	reader    *Reader   // nil: see AdviseFor
 
+	inspected []core.NodeID // see NoteInspected
+
 	readArchive func([]ArchiveReach) // nil: see ReadArchiveWith
 }
 

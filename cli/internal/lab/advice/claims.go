@@ -152,6 +152,7 @@ func beganOld(o *operator) bool { return o.Has("old-level") }
 // checkFinding checks that a finding is true, and has a guide and a few remedies.
 func checkFinding(o *operator, y asking, f diagnose.Finding) {
 	o.tally.checkDeletions(f)
+	checkRemedies(o, f)
 	n := len(f.Remedies)
 	o.demand(ruleCured, "remedies", n > 0 && n <= diagnose.MaxRemedies && f.Guide != "",
 		"%s has %d remedies, and the guide %q", f.Cause, n, f.Guide)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -43,6 +44,9 @@ func paste(o *operator, step diagnose.Step) (line []string) {
 			}
 		case strings.HasSuffix(word, ".snap"):
 			word = filepath.Join(o.Dir, word)
+			if step.Command[i-1] == "save" { // an earlier remedy may have saved the same copy
+				o.Check(os.RemoveAll(word))
+			}
 		}
 		line = append(line, word)
 	}

@@ -33,6 +33,10 @@ func holds(o *operator, c *diagnose.Condition, persists bool) bool {
 		})
 	case "dir_gone":
 		return all(func(h *host) bool { return h.isEmpty })
+	case "data_kept":
+		return all(func(h *host) bool { return !h.isEmpty && !h.isHarmed })
+	case "unasked":
+		return !o.way.asks(o.about(diagnose.Step{Nodes: c.Nodes})...)
 	case "hosts_gone":
 		return all(func(h *host) bool { return h.isRetired })
 	}
@@ -128,7 +132,7 @@ func (o *operator) isOfOthers(f diagnose.Finding) bool {
 	switch {
 	case f.Cause == o.due:
 		return false
-	case f.Cause == fewReplicas: // see restoreReplicas; a gate cannot wait that long
+	case f.Cause == fewReplicas: // see awaitReplicas; a gate cannot wait that long
 		return !o.isHeldUp
 	case f.Cause == "history_short" && !o.isIntact(): // a new replica may have more by now
 		return true

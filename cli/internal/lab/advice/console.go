@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -45,6 +46,11 @@ type asking struct {
 }
 
 func (y asking) isAtGateway() bool { return y.endpoints == nil }
+
+// asks reports whether a way is the command, with some hosts among its endpoints.
+func (y asking) asks(hosts ...*host) bool {
+	return !y.isHTTP && len(except(slices.Clone(hosts), y.endpoints...)) == 0
+}
 
 // String describes the way for the story.
 func (y asking) String() string {

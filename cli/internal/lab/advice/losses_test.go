@@ -221,5 +221,46 @@ func TestRemovedNodeSavesItsOnlyCopy(t *testing.T) {
 		o.Pass(settleTime)
 		o.reboot(h) // now it starts as a removed node
 		mustCure(o, "removed")
+		if o.tally.givenUp != nil {
+			t.Errorf("the remedies have given up %q", o.tally.givenUp)
+		}
+	})
+}
+
+// TestOnlyCopyOfARemovedNodeLosesNothing saves a machine from a node that runs, and from one that
+// has stopped.
+func TestOnlyCopyOfARemovedNodeLosesNothing(t *testing.T) {
+	for _, runs := range []bool{true, false} {
+		losing(1, 3).run(t, func(o *operator) {
+			h := holders(o, single)[0]
+			o.Check(o.tally.writeAll(time.Second, 0))
+			o.end(h)
+			o.Pass(5 * time.Second)
+			o.remove(h)
+			if runs {
+				o.launch(h)
+			}
+			o.Pass(settleTime)
+			o.raised, o.next = map[string]bool{}, &asking{endpoints: o.known(), hasToken: true}
+			findings, _ := o.ask(false)
+			if next := fmt.Sprint(findings[0].Remedies[0].Lines()); !strings.Contains(next, "save") {
+				t.Errorf("runs %t: got %s", runs, next)
+			}
+			mustCure(o, "machine_no_quorum")
+			if n := o.judge(ruleKept).Verdict().Judged["rescues"]; o.tally.givenUp != nil || runs && n == 0 {
+				t.Errorf("runs %t: %q is given up, after %d checks", runs, o.tally.givenUp, n)
+			}
+		})
+	}
+}
+
+// TestHalfOfTheVotersHaveAllWrites loses two voters of four, which are no majority.
+func TestHalfOfTheVotersHaveAllWrites(t *testing.T) {
+	losing(1, 4).run(t, func(o *operator) {
+		destroy(o, except(o.members(), holders(o, single)...)[:2]...)
+		mustCure(o, "no_quorum")
+		if slices.Contains(o.tally.givenUp, core.DefaultMachine) {
+			t.Errorf("the remedies have given up %q", o.tally.givenUp)
+		}
 	})
 }

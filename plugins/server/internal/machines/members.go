@@ -125,10 +125,14 @@ func checkMajorities(
 					"just stopped, try again in a few seconds", g.Name, len(kept), len(voters),
 					up[slices.IndexFunc(up, isRemoved)])
 			case !c.Force:
+				loss := ""
+				if 2*len(kept) < len(voters) || g.IsMoving() { // else each majority includes one of them
+					loss = ", and writes may be lost"
+				}
 				return answer.Refusal(codeUnsafe, "node %d has a replica of machine %s, which has only %d "+
 					"of its %d replicas running elsewhere: start the nodes that are down; if they are gone "+
-					"for good, --force gives up the replica, and writes may be lost", g.Holders[at], g.Name,
-					len(kept), len(voters))
+					"for good, --force gives up the replica%s", g.Holders[at], g.Name, len(kept), len(voters),
+					loss)
 			}
 		}
 	}

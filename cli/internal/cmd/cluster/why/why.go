@@ -74,6 +74,9 @@ func run(ctx context.Context, o Options, flags []string) error {
 		}
 	}
 	v := o.ViewOf(ctx, nodes)
+	for _, in := range dirs {
+		v.NoteInspected(in.id)
+	}
 	var ends backupurl.Ends
 	v.ReadArchiveWith(func(all []diagnose.ArchiveReach) { ends.Compare(ctx, all) })
 	r := v.Report()
