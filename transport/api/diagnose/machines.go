@@ -313,6 +313,10 @@ func (v *View) adviseOnAbsence(f *Finding, m *machine, id core.NodeID) {
 		f.advise(addNode())
 		return
 	}
+	if !v.isMember(id) && m.Tolerance() < 0 { // no replica is rebuilt without a majority
+		f.advise(seeOthers())
+		return
+	}
 	f.advise(describe(m.group.Name), askAgain("later"))
 	canDrain := v.isMember(id) && v.room() > len(m.group.Replicas)
 	switch {
