@@ -62,13 +62,16 @@ func (a *application) configure(_ *whole.World, c *server.Config) {
 	whole.AddService(c, "sink", server.Service{
 		URL: "http://" + serviceAddr, Machines: a.tally.machines,
 	})
-	if a.Has("outages") {
+	if a.hasIssuer() {
 		if c.Issuers == nil {
 			c.Issuers = map[string]server.Issuer{}
 		}
 		c.Issuers["tally"] = server.Issuer{URL: issuerURL, Audience: "tally", Dial: c.DialAPI}
 	}
 }
+
+// hasIssuer reports whether the nodes have an issuer. That needs access control.
+func (a *application) hasIssuer() bool { return a.Has("outages") && a.Has("access") }
 
 // serve starts the service and the issuer, unless they run. Nodes need the issuer when they start.
 func (a *application) serve() {
@@ -216,7 +219,7 @@ func failOneCall(o *operator, h *host) bool {
 
 // stopIssuer restarts a node, so that it forgets the keys, while the issuer fails.
 func stopIssuer(o *operator, h *host) bool {
-	if !o.answers(h) {
+	if !o.app.hasIssuer() || !o.answers(h) {
 		return false
 	}
 	o.begin(h)
