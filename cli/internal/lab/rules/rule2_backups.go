@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,8 +52,8 @@ func (w *Workload) keepSaving(ctx context.Context, r *rand.Rand) {
 
 func (w *Workload) saveBackup(ctx context.Context, endpoints string) error {
 	b := Backup{Span: Span{Begin: time.Now()}, File: filepath.Join(w.config.Dir, w.newID()+".snap")}
-	_, err := w.operateOn(ctx, "cluster", "snapshot", "save", b.File, "--endpoints", endpoints,
-		"--on-machine", core.DefaultMachine)
+	_, err := w.Operate(ctx, "cluster", "snapshot", "save", b.File, "--endpoints", endpoints,
+		"--on-machine", cmp.Or(w.named(), core.DefaultMachine))
 	if err != nil {
 		return err
 	}
