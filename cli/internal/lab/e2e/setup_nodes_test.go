@@ -178,7 +178,9 @@ func growAndShrinkJob(s *site) {
 		s.t.Errorf("shop has %d replicas, want 3", got)
 	}
 
-	fifth.start() // a removed node joins again, under a new id
+	fifth.start() // a removed node joins again under a new id, once the name has its address
+	fifth.await(`is not among those of --discover`, "curl -sk https://%s:8101/readyz", fifth.ip)
+	s.names.add(clusterName, fifth)
 	fifth.awaitProbe("readyz")
 	s.desk.await(`(?m)^6 +learner .*`+fifth.name, "raft-client cluster members")
 	fifth.identify()

@@ -61,6 +61,7 @@ type Agent struct {
 	last      atomic.Pointer[survey] // never nil
 	member    atomic.Pointer[member] // nil: the node does not run
 	isForming atomic.Bool
+	hasJoined atomic.Bool            // a leader has given it its id since this start
 	refusal   atomic.Pointer[string] // see noteRivals; nil: no other history is in the way
 	redirects redirects
 	callers   callers

@@ -294,6 +294,7 @@ func (a *Agent) take(granted joinAnswer) (Seat, error) {
 	if err != nil {
 		return Seat{}, err
 	}
+	a.hasJoined.Store(true)
 	a.config.Log.Info("node has joined its cluster", "id", uint64(d.Node), "history", d.History.ID)
 	return Seat{ID: d.Node, Dir: d.path, Peers: granted.Peers}, nil
 }

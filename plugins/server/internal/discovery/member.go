@@ -200,7 +200,7 @@ func (m *member) noticeRemoval(s *raft.Status, isRetired bool) {
 		m.RecordRemoval()
 	}
 	m.wasLed = m.wasLed || s.Leader != 0 || s.Commit != m.firstCommit
-	if m.IsRemoved() && !m.wasLed {
+	if m.IsRemoved() && !m.wasLed && !m.agent.hasJoined.Load() {
 		m.End(ErrRemovedEarlier)
 	}
 }
