@@ -52,6 +52,22 @@ func (c Config) checkRoutes() error {
 			return fmt.Errorf("listen: the node also listens on %s; routes need their own port", other)
 		}
 	}
+	return c.checkSharedWebhooks()
+}
+
+// checkSharedWebhooks refuses a webhook that names no machines, on a port that serves several. The
+// host name is not signed, so it would decide alone which machine a delivery changes.
+func (c Config) checkSharedWebhooks() error {
+	isOther := func(machine string) bool { return machine != core.DefaultMachine }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(c.Routes.Hosts)), isOther) {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Webhooks)) {
+		if len(c.Webhooks[name].Machines) == 0 {
+			return fmt.Errorf("hosts: a delivery of the webhook %s to another host name would change "+
+				"another machine; set machines in [webhook.%[1]s] to those that it is for, or to *", name)
+		}
+	}
 	return nil
 }
 

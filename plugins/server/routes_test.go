@@ -231,6 +231,8 @@ func threeWithRoutes(t *testing.T) (nodes []*Node) {
 	for id := core.NodeID(1); id <= 3; id++ {
 		c := withRoutes(t)
 		some := c.Webhooks["pay"]
+		some.Machines = access.Machines{"*"}
+		c.Webhooks["pay"] = some
 		if id == 3 {
 			some.Machines = access.Machines{"shop"}
 		}

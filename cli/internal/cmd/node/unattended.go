@@ -34,7 +34,6 @@ func (o Options) run(c *cli.Context) error {
 	if err == nil {
 		s.warnIfAlone(config)
 		s.warnOfUnused(config)
-		warnOfSharedWebhooks(config)
 		limitMemory(c, config.Log)
 		setProcs(c.Int("procs"), config)
 		err = o.runMonitored(c, config, tail)

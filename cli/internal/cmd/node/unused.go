@@ -3,13 +3,11 @@ package node
 import (
 	"cmp"
 	"log/slog"
-	"maps"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/config/pluginflags"
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
@@ -26,21 +24,6 @@ func (s *settings) warnOfUnused(c server.Config) {
 	warnOfIdleTracing(s.Context, c.Log)
 	warnOfIdleRules(c)
 	s.warnOfIdleDiscovery(c)
-}
-
-// warnOfSharedWebhooks warns of the webhooks that every machine may use, on a port that serves
-// several. A delivery to a name that is not in hosts would be applied in the default machine.
-func warnOfSharedWebhooks(c server.Config) {
-	isOther := func(machine string) bool { return machine != core.DefaultMachine }
-	if !slices.ContainsFunc(slices.Collect(maps.Values(c.Routes.Hosts)), isOther) {
-		return
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.Webhooks)) {
-		if len(c.Webhooks[name].Machines) == 0 {
-			c.Log.Warn("a webhook serves all machines, so a delivery sent to the wrong host name "+
-				"changes the wrong machine; set its option machines", "webhook", name)
-		}
-	}
 }
 
 // warnOfIdlePlugins warns of options of the plugins that are not chosen. No choice means all.

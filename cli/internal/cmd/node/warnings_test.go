@@ -3,30 +3,32 @@ package node
 import (
 	"crypto/x509"
 	"fmt"
-	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 	"github.com/tidelock-raft/tidelock/transport/secure/securetest"
 )
 
-func TestNodeWarnsOfAWebhookForAllMachines(t *testing.T) {
+func TestWebhookOnAPortOfSeveralMachinesMustNameItsOwn(t *testing.T) {
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte("s"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
-		host     string
-		machines []string
-		warns    bool
-	}{{"shop", nil, true}, {"shop", []string{"shop"}, false}, {"default", nil, false}} {
-		var said strings.Builder
-		config := server.Config{
-			Log:      slog.New(slog.NewTextHandler(&said, nil)),
-			Webhooks: map[string]server.Webhook{"pay": {Machines: c.machines}},
-		}
-		config.Routes.Hosts = map[string]string{"a.test": c.host}
-		warnOfSharedWebhooks(config)
-		if strings.Contains(said.String(), "set its option machines") != c.warns {
-			t.Errorf("%+v: got %s", c, &said)
+		host, machines string
+		isRefused      bool
+	}{
+		{"shop", "", true}, {"shop", "machines = shop", false}, {"shop", "machines = *", false},
+		{"default", "", false},
+	} {
+		saved(t, fmt.Sprintf("[routes]\nlisten = 127.0.0.1:8200\nhosts = a.test=%s\n"+
+			"[webhook.pay]\nscheme = stripe\nsecret_file = %s\n%s", c.host, secret, c.machines))
+		_, code, said := runConfig("check c.ini --id 1")
+		if (code != 0) != c.isRefused || strings.Contains(said, "set machines in") != c.isRefused {
+			t.Errorf("%+v: got %d, %s", c, code, said)
 		}
 	}
 }

@@ -66,7 +66,9 @@ func (a *application) configureWebhook(_ *whole.World, c *server.Config) {
 		a.setSecret(h, senderSecret)
 	}
 	if !h.lacksWebhook {
-		c.Webhooks["tally"] = server.Webhook{Scheme: "body", Header: "x-mac", SecretFile: a.secretFile(h)}
+		c.Webhooks["tally"] = server.Webhook{
+			Scheme: "body", Header: "x-mac", SecretFile: a.secretFile(h), Machines: []string{"*"},
+		}
 	}
 	if h.routesTo != "" {
 		c.Routes.Hosts[rules.HostOf(replicated)] = h.routesTo

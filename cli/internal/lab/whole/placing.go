@@ -142,7 +142,7 @@ func (w *World) OpenRoutes(c *server.Config, machine string) {
 		w.Check(os.WriteFile(secret, []byte(rules.WebhookSecret), 0o600))
 		c.Webhooks = map[string]server.Webhook{}
 		for _, scheme := range rules.Schemes() {
-			hook := server.Webhook{Scheme: scheme, SecretFile: secret}
+			hook := server.Webhook{Scheme: scheme, SecretFile: secret, Machines: []string{"*"}}
 			if scheme == "body" {
 				hook.Header, hook.Encoding = rules.SignatureHeader, "hex"
 			}
