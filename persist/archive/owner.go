@@ -1,10 +1,12 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +16,8 @@ import (
 )
 
 // A bucket that has backups belongs to one cluster. A new history may write there only under the
-// name of that cluster, or after Claim. The empty file with the highest number records the owner:
+// name of that cluster, or after Claim. The empty file with the highest number records the history
+// of the owner. The last file of each of its nodes gives a name, because their lists may differ:
 //
 //	owner/3-9f3c61d2a07be845-5d41402abc4b2a76-node2.owner
 //
@@ -22,7 +25,8 @@ import (
 // for the history and the node. The files have no content, so they also work in cold storage.
 const ownerFolder = "owner"
 
-var ownerName = quote.Pattern(`^([0-9]{1,18})-([0-9a-f]{16})-([0-9a-f]{16})-node[0-9]+\.owner$`)
+var ownerName = quote.Pattern(
+	`^([0-9]{1,18})-([0-9a-f]{16})-([0-9a-f]{16})-node([0-9]+)\.owner$`)
 
 // ErrTaken is returned by CheckSuccessor, and is the error of the backups of such a cluster.
 var ErrTaken = errors.New("has the backups of a cluster that this one does not succeed")
@@ -36,11 +40,11 @@ type Writer interface {
 	Name(ctx context.Context) string
 }
 
-// owner is the content of the name of a file in ownerFolder. Its zero value is no owner.
+// owner is what the files in ownerFolder record. Its zero value is no owner.
 type owner struct {
 	number  uint64
 	history string
-	hash    string
+	hashes  map[string]string // by node
 }
 
 // CheckSuccessor returns ErrTaken if a new cluster with this Writer.Name may not write to a bucket.
@@ -103,7 +107,8 @@ func (s *Scheduler) checkOwner(ctx context.Context) error {
 	if !isOwner && !hasWritten {
 		return fmt.Errorf("%s %w; give this cluster another backup URL", bucket, ErrTaken)
 	}
-	if isOwner && name != "" && (last.history != history || last.hash != hashOf(name)) {
+	isRecorded := last.history == history && last.hashes[fmt.Sprint(status.Node)] == hashOf(name)
+	if isOwner && name != "" && !isRecorded {
 		err = last.replace(ctx, bucket, history, name, status.Node)
 	}
 	isFinal := status.History != nil && status.History.ID != 0
@@ -113,8 +118,8 @@ func (s *Scheduler) checkOwner(ctx context.Context) error {
 
 // admits reports whether a new history with a name may write to a bucket with these backups.
 func (o owner) admits(name string, list []Backup) bool {
-	return name != "" && o.hash == hashOf(name) ||
-		!slices.ContainsFunc(list, func(b Backup) bool { return b.Verified })
+	isSuccessor := name != "" && slices.Contains(slices.Collect(maps.Values(o.hashes)), hashOf(name))
+	return isSuccessor || !slices.ContainsFunc(list, func(b Backup) bool { return b.Verified })
 }
 
 // replace records the next owner.
@@ -132,16 +137,21 @@ func (o owner) replace(
 // readOwner returns the present owner of a bucket.
 func readOwner(ctx context.Context, bucket Bucket) (last owner, _ error) {
 	sizes, err := sizesOf(ctx, folderAt(bucket, ownerFolder))
-	var lastFile string
+	var files [][]string
 	for file := range sizes {
-		parts := ownerName().FindStringSubmatch(file)
-		if parts == nil {
-			continue
+		if parts := ownerName().FindStringSubmatch(file); parts != nil {
+			files = append(files, parts)
 		}
-		number, _ := strconv.ParseUint(parts[1], 10, 64) // 18 digits fit
-		if number > last.number || number == last.number && file > lastFile {
-			last, lastFile = owner{number, parts[2], parts[3]}, file
+	}
+	slices.SortFunc(files, func(a, b []string) int { // by number, and then by name
+		return cmp.Or(cmp.Compare(len(a[1]), len(b[1])), strings.Compare(a[0], b[0]))
+	})
+	for _, parts := range files {
+		if parts[2] != last.history {
+			last = owner{history: parts[2], hashes: map[string]string{}}
 		}
+		last.number, _ = strconv.ParseUint(parts[1], 10, 64) // 18 digits fit
+		last.hashes[parts[4]] = parts[3]
 	}
 	return last, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -84,4 +85,21 @@ func TestOnlyASuccessorWritesToABucketWithBackups(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The nodes that a cluster has grown by may have a longer list than the first ones.
+func TestEachNodeOfTheOwnerGivesAName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newStore()
+		writes(t, b, 1, "a")
+		const ofNode4 = "owner.10-0000000000000001-3e23e8160039594a-node4.owner" // the name b
+		if err := b.Put(t.Context(), ofNode4, strings.NewReader("")); err != nil {
+			t.Fatal(err)
+		}
+		for name, want := range map[string]error{"a": nil, "b": nil, "c": archive.ErrTaken} {
+			if got := archive.CheckSuccessor(t.Context(), b, name); !errors.Is(got, want) {
+				t.Errorf("the name %s: got %v, want %v", name, got, want)
+			}
+		}
+	})
 }

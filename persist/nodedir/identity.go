@@ -52,6 +52,9 @@ type Identity struct {
 	// RestoredIndex is the last entry in that backup, if it has a history.
 	RestoredIndex core.Index `json:"restored_index,omitzero"`
 
+	// CopyOf is the cluster whose directories this one was copied from, to run beside it.
+	CopyOf core.ClusterID `json:"copy_of,omitzero,string"`
+
 	// PeerTLS says which transports had TLS at the last start; empty: none. Earlier versions ignore
 	// it, and drop it when they write the file.
 	PeerTLS Coverage `json:"peer_tls,omitzero"`

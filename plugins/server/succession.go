@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"net"
 	"slices"
 	"strings"
 
@@ -15,11 +16,12 @@ import (
 // Config.Cluster, which a recovery keeps and a restore cannot.
 
 // CheckSuccession (not meant for users) returns archive.ErrTaken if a restored node with this
-// complete Config would not write to its Backup. Other errors are those of the bucket.
-func CheckSuccession(ctx context.Context, c Config) error {
+// complete Config would not write to its Backup. isListed says that the waiting node on this host
+// has found itself under its names. Other errors are those of the bucket.
+func CheckSuccession(ctx context.Context, c Config, isListed bool) error {
 	var name string
 	if c.discovers() {
-		name = c.provenName(ctx)
+		name = c.provenName(ctx, isListed)
 	}
 	return archive.CheckSuccessor(ctx, c.Backup.Bucket, name)
 }
@@ -30,13 +32,20 @@ func Succeed(ctx context.Context, c Config) error {
 }
 
 // successionName returns the archive.Writer.Name that the configuration asks for. Buckets store its
-// hash, so it must not change.
+// hash, so it must not change. A name without a dot leads to other hosts in each search domain, as
+// in each namespace of Kubernetes, so the domain of the advertised host belongs to it.
 func (c Config) successionName() string {
 	if !c.discovers() {
 		return "cluster " + c.Cluster
 	}
 	var names []string
+	advertised := strings.ToLower(discovery.HostOf(core.Addr(c.Advertise)))
+	_, domain, _ := strings.Cut(strings.TrimSuffix(advertised, "."), ".")
 	for _, name := range c.Discovery.Names {
+		host, _, _ := net.SplitHostPort(name)
+		if !strings.ContainsAny(host, ".:") && domain != "" && net.ParseIP(advertised) == nil {
+			name += " in " + domain
+		}
 		names = append(names, strings.Replace(strings.ToLower(name), ".:", ":", 1))
 	}
 	slices.Sort(names)
@@ -45,9 +54,9 @@ func (c Config) successionName() string {
 
 // provenName is successionName, but empty if the names do not lead to this node. A copy of the
 // configuration file has the same names on any host.
-func (c Config) provenName(ctx context.Context) string {
+func (c Config) provenName(ctx context.Context, isListed bool) string {
 	n := discovery.Network{Resolve: c.Discovery.Resolve}
-	if c.discovers() && !n.Lists(ctx, c.Discovery.Names, string(c.discoveryAddress())) {
+	if c.discovers() && !isListed && !n.Lists(ctx, c.Discovery.Names, string(c.discoveryAddress())) {
 		return ""
 	}
 	return c.successionName()
@@ -62,4 +71,11 @@ func (w backupWriter) Status() core.NodeStatus {
 }
 
 // Name implements archive.Writer.
-func (w backupWriter) Name(ctx context.Context) string { return w.parts.config.provenName(ctx) }
+func (w backupWriter) Name(ctx context.Context) string {
+	c := &w.parts.config
+	name := c.provenName(ctx, c.agent != nil && c.agent.HasFoundItself())
+	if name != "" && w.parts.records.Identity().CopyOf != 0 { // it runs beside its original
+		name += ", copy " + c.Cluster
+	}
+	return name
+}

@@ -7,7 +7,9 @@ import (
 )
 
 func TestNameOfAClusterMustLeadToItsNode(t *testing.T) {
-	hosts := map[string][]string{"db.example": {"10.0.0.1", "10.0.0.2"}, "one": {"10.0.0.1"}}
+	hosts := map[string][]string{
+		"db.example": {"10.0.0.1", "10.0.0.2"}, "one": {"10.0.0.1"}, "pod.staging.svc": {"10.0.0.1"},
+	}
 	resolve := func(_ context.Context, host string) ([]string, error) {
 		if hosts[host] == nil {
 			return nil, errors.New("no such host")
@@ -23,13 +25,18 @@ func TestNameOfAClusterMustLeadToItsNode(t *testing.T) {
 		{[]string{"db.example:9000"}, "one:9001", "discover db.example:9000"},
 		{[]string{"db.example:9000"}, "10.0.9.1:9001", ""},
 		{[]string{"db.example:9100"}, "10.0.0.1:9001", ""},
+		{[]string{"one:9000"}, "pod.staging.svc:9001", "discover one:9000 in staging.svc"},
+		{[]string{"db.example:9000"}, "pod.staging.svc:9001", "discover db.example:9000"},
 		{[]string{"unknown:9000"}, "10.0.0.1:9001", ""},
 		{[]string{"one:9000", "DB.example.:9000"}, "10.0.0.1:9001", "discover db.example:9000,one:9000"},
 	} {
 		config := Config{Cluster: "c", Advertise: c.advertise}
 		config.Discovery = Discovery{Names: c.names, Listen: ":9000", Resolve: resolve}
-		if got := config.provenName(t.Context()); got != c.want {
+		if got := config.provenName(t.Context(), false); got != c.want {
 			t.Errorf("%v at %s: got %q, want %q", c.names, c.advertise, got, c.want)
+		}
+		if config.provenName(t.Context(), true) == "" {
+			t.Errorf("%v at %s: a node that has found itself has no name", c.names, c.advertise)
 		}
 	}
 }

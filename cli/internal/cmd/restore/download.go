@@ -36,7 +36,7 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 		return exit.Usagef("all nodes must get the same state, but this --at would name another for " +
 			"each; use a time such as 2030-01-31T12:00:00Z, or --before INDEX")
 	}
-	if err := o.succeed(ctx, c); err != nil {
+	if err := o.succeed(ctx, c, false); err != nil {
 		return err
 	}
 	saved, err := resolve.Open(ctx, o.Streams, o.File, r, resolve.Options{

@@ -32,7 +32,7 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 	if rec.Asked, err = r.asked(); err != nil {
 		return err
 	}
-	if err := r.succeed(ctx, r.Config); err != nil {
+	if err := r.succeed(ctx, r.Config, true); err != nil { // else OpenRestore has refused
 		return err
 	}
 	c, err := r.open(ctx)

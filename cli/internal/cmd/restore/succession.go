@@ -18,8 +18,9 @@ const (
 )
 
 // succeed refuses a new cluster whose URL for backups belongs to another, or takes that URL over. c
-// is complete. If the URL cannot be read, the nodes make the same check before they write there.
-func (o Options) succeed(ctx context.Context, c server.Config) error {
+// is complete, and isListed is as for server.CheckSuccession. If the URL cannot be read, the nodes
+// make the same check before they write there.
+func (o Options) succeed(ctx context.Context, c server.Config, isListed bool) error {
 	switch {
 	case c.Backup == nil && o.isOldGone:
 		return exit.Usagef("--%s gives the URL of --backup to the new cluster, but none is set", goneFlag)
@@ -30,10 +31,10 @@ func (o Options) succeed(ctx context.Context, c server.Config) error {
 	}
 	limited, cancel := context.WithTimeout(ctx, successionTime)
 	defer cancel()
-	if err := server.CheckSuccession(limited, c); errors.Is(err, archive.ErrTaken) {
+	if err := server.CheckSuccession(limited, c, isListed); errors.Is(err, archive.ErrTaken) {
 		return exit.Usagef("%w: a successor has the same --discover, which leads to its own hosts. "+
-			"For a drill, give the new nodes another --backup URL; if that cluster will not run again, "+
-			"add --%s", err, goneFlag)
+			"For a drill, restart the new nodes with another --backup URL; if that cluster will not run "+
+			"again, add --%s", err, goneFlag)
 	}
 	return ctx.Err()
 }

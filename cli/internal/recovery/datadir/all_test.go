@@ -190,7 +190,7 @@ func TestCopyContinuesNoHistory(t *testing.T) {
 	noError(t, err)
 	owner, _ := nodedir.ReadIdentity(vfs.OS(), r.Paths[0])
 	replicas, _ := readReplicas(r.Paths[0])
-	if owner.Cluster != "staging" || owner.After != 0 ||
+	if owner.Cluster != "staging" || owner.CopyOf != core.ClusterIDOf("c") || owner.After != 0 ||
 		replicas[0].History.After != 0 || replicas[0].History.ID == 70 || len(done.Lost) != 2 {
 		t.Errorf("got %+v, %+v, %+v", owner, replicas, done)
 	}

@@ -159,6 +159,9 @@ func (p *allPlan) writeOwner(d *localDir) error {
 	owner.Cluster, owner.History = p.cluster, p.groups[0].history
 	owner.Disk, owner.Lost, owner.Removed = p.disk(core.DefaultGroup, owner.Node), false, false
 	owner.Forming = false
+	if p.Copy != "" {
+		owner.CopyOf = core.ClusterIDOf(p.Nodes[0].Cluster)
+	}
 	if err := setOwner(vfs.OS(), d.path, owner); err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ const maxShownAddresses = 5
 // the names, it is listed too: in a container, /etc/hosts gives the host's name another address than
 // DNS does.
 func (a *Agent) whyUnlisted(ctx context.Context, s *survey) string {
-	if own := s.find(a.process); len(s.named) == 0 || own != nil && own.isUnderName {
+	if len(s.named) == 0 || s.hasUnderName(a.process) {
 		return "" // without addresses there is nothing to join, and the failures say why
 	}
 	limited, cancel := context.WithTimeout(ctx, a.client.Timeout)
@@ -39,6 +39,14 @@ func (a *Agent) whyUnlisted(ctx context.Context, s *survey) string {
 	return fmt.Sprintf("its advertised address %s is not among those of --discover (%s). To join "+
 		"that cluster, add this host to the DNS name or the list. A separate cluster, as in a drill, "+
 		"needs a --discover of its own", a.config.Address, strings.Join(shown, ", "))
+}
+
+// HasFoundItself reports whether the node has answered its last survey at an address of its names.
+func (a *Agent) HasFoundItself() bool { return a.last.Load().hasUnderName(a.process) }
+
+func (s *survey) hasUnderName(process uint64) bool {
+	n := s.find(process)
+	return n != nil && n.isUnderName
 }
 
 // Lists reports whether one of some names resolves to the address of a node on this host. All are
