@@ -219,7 +219,10 @@ func keepWanted(
 ) {
 	for _, g := range reduced {
 		s := client.MachineSettings{Replicas: replicas, Wanted: g.WantedReplicas()}
-		if _, err := c.SetMachine(ctx, g.Name, s); err != nil {
+		limited, cancel := context.WithTimeout(ctx, o.Timeout) // it would wait for a stalled move
+		_, err := c.SetMachine(limited, g.Name, s)
+		cancel()
+		if err != nil {
 			quote.Fprintf(o.Err, "after adding nodes, run tidelock machine set %s --replicas %d\n", g.Name,
 				s.Wanted)
 		}
