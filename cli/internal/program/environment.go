@@ -95,7 +95,7 @@ func checkVariables(w io.Writer, root *cli.Command, environment []string) error 
 }
 
 // valueKind matches the last word of a variable if that only says what kind of value it has.
-var valueKind = quote.Pattern(`_(NAME|FILE|PATH|DIR|LIST)$`)
+var valueKind = quote.Pattern(`_(NAME|FILE|PATH|DIR|LIST|URL|URI|ADDR|ADDRESS)$`)
 
 // nearVariables returns the known variables that differ from a name in upper case only by a few
 // typos, or by valueKind. The common prefix does not count as length.

@@ -37,6 +37,7 @@ func TestNearMissOfAVariableIsRefused(t *testing.T) {
 		"RAFT_ONMACHINE":         "RAFT_ON_MACHINE",
 		"RAFT_CONTXET":           "RAFT_CONTEXT",
 		"RAFT_CONFIG_FILE":       "RAFT_CONFIG",
+		"RAFT_BACKUP_URL":        "RAFT_BACKUP",
 		"RAFT_DATA_DIR":          "RAFT_DATA",
 		"RAFT_TOKEN_PATH":        "RAFT_TOKEN_FILE",
 		"RAFT_MACHINE_NAME":      "RAFT_ON_MACHINE",
