@@ -77,13 +77,14 @@ func (p *parts) newFounding() *founding {
 // holdsBootstrap implements node.Config.HoldsBootstrap.
 func (p *parts) holdsBootstrap() bool { return p.founding != nil && !p.founding.isAllowed.Load() }
 
-// awaitsInit reports whether the node has neither a log nor heard of one, and begins none.
+// isEmpty reports whether the node has no log, and begins none.
+func (p *parts) isEmpty() bool {
+	return p.founding != nil && p.cluster.Group(core.DefaultGroup).LastIndex == 0
+}
+
+// awaitsInit reports whether the node isEmpty, and has heard of no log.
 func (p *parts) awaitsInit() bool {
-	if p.founding == nil {
-		return false
-	}
-	g := p.cluster.Group(core.DefaultGroup)
-	return g.LastIndex == 0 && g.Leader == 0 && p.records.History().ID == 0
+	return p.isEmpty() && p.cluster.Group(core.DefaultGroup).Leader == 0 && p.records.History().ID == 0
 }
 
 // Close ends the answers to Init.

@@ -114,7 +114,7 @@ func (p *parts) guardConfig(below core.Service) guard.Config {
 		Service: below, State: first.Access, Machine: first.Contract(), Store: p.store,
 		Directory: p.cluster.Directory, MachineOf: p.contractOf,
 		Dir: c.Dir, Clock: p.clock, Log: c.Log, Issuers: p.issuers, UserOf: c.Development.UserOf,
-		NeedsLogin: c.needsLogin, WhoNeedsLogin: p.whoNeedsLogin, AwaitsInit: p.awaitsInit,
+		NeedsLogin: c.needsLogin, WhoNeedsLogin: p.whoNeedsLogin, IsEmpty: p.isEmpty,
 		UnsignedRoutes: c.Development.UnsignedRoutes, Agreed: p.agreed,
 	}
 }

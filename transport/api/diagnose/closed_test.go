@@ -19,6 +19,9 @@ func TestNodesWithFixedIDsThatAwaitInit(t *testing.T) {
 		for i := range w {
 			g := &w[i].Status.Groups[0]
 			g.Role, g.Leader, g.UnreadyCause, g.Unready = "follower", 0, core.UnreadyAwaitsInit, "empty"
+			for j := range w[i].Status.Peers {
+				w[i].Status.Peers[j].HeardMS = -1
+			}
 		}
 	}, "waiting[1 2 3]", "tidelock node init"}})
 }

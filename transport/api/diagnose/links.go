@@ -324,7 +324,8 @@ func partitioned(v *View) (list []Finding) {
 
 // lacksContact reports whether a link between two nodes is broken for no known reason.
 func (v *View) lacksContact(a, b *Replica) bool {
-	return (v.misses(a, b) || v.misses(b, a)) && !v.explained(a, b)
+	isIdle := a.awaitsInit() && b.awaitsInit() // such nodes send each other nothing
+	return (v.misses(a, b) || v.misses(b, a)) && !isIdle && !v.explained(a, b)
 }
 
 var causeStarting = declareCause(cause{

@@ -64,8 +64,12 @@ func waitingNodes(v *View) []Finding {
 // awaitsInit reports whether all nodes that answer have fixed ids, and wait for init.
 func (v *View) awaitsInit() bool {
 	return len(v.answered()) > 0 && !slices.ContainsFunc(v.answered(), func(r *Replica) bool {
-		return r.Group.UnreadyCause != core.UnreadyAwaitsInit
+		return !r.awaitsInit()
 	})
+}
+
+func (r *Replica) awaitsInit() bool {
+	return r.Group != nil && r.Group.UnreadyCause == core.UnreadyAwaitsInit
 }
 
 // awaitingInit detects nodes with fixed ids of which none has data.
