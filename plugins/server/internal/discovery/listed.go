@@ -17,8 +17,8 @@ const maxShownAddresses = 5
 // advertised address.
 //
 // The node need not reach itself, which NAT may prevent. But if it has answered at an address of
-// the names, it is listed too: in a container, /etc/hosts gives the host's name another address than
-// DNS does.
+// the names, it is listed too: in a container, /etc/hosts gives the host's name another address
+// than DNS does.
 func (a *Agent) whyUnlisted(ctx context.Context, s *survey) string {
 	if len(s.named) == 0 || s.hasUnderName(a.process) {
 		return "" // without addresses there is nothing to join, and the failures say why
