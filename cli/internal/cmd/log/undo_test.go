@@ -39,6 +39,34 @@ func TestUndoStopsAtAConflictThatOnlyThePlanSees(t *testing.T) {
 	}
 }
 
+func TestUndoThatLosesMovedDataNeedsForce(t *testing.T) {
+	l := logtest.New(t, `
+		local kv = state.map("kv")
+		return { name = "shop", version = 1, commands = {
+			put = function(v) kv:set("old", v) end,
+			move = function() kv:set("new", kv:get("old")) kv:delete("old") end,
+		} }`)
+	mistake := l.Call("put", 1) + 1
+	u := &undoing{meter: progress.New(io.Discard)}
+	u.skips, u.selection = true, rerun.Selection{From: mistake, To: mistake}
+	u.undo = rerun.NewUndo(l.Player.Inner().(*scripting.Machine), u.selection)
+	l.Call("move")
+	u.undo.Next(&core.Entry{Position: core.Position{Index: mistake + 1}, Time: l.Player.At.Time})
+	l.Call("put", 2)
+	plan, err := u.undo.Plan(l.Player.At.Time)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const advice, refusal = "--skip-changed --force --confirm", "neither place"
+	if err := u.carryOut(t.Context(), plan); err == nil || !strings.Contains(err.Error(), refusal) {
+		t.Errorf("got %v, want %q", err, refusal)
+	}
+	u.skips = false
+	if got := (&undoPlan{plan, u}).advice(); !strings.Contains(got, advice) {
+		t.Errorf("got %q, want %q", got, advice)
+	}
+}
+
 func TestExpiredRowIsNotCountedAsRestored(t *testing.T) {
 	var out strings.Builder
 	result := undone{run: new(undoing)}
