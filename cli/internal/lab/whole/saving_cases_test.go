@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/restore"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -60,6 +61,31 @@ func TestBackupHasEveryMachine(t *testing.T) {
 		check("3", " --from 3")
 		f.Host(1).Start()
 		f.Host(2).Start()
+	})
+}
+
+func TestBackupIsCompleteIfTheLastMachineIsDroppedMeanwhile(t *testing.T) {
+	withFleet(t, 1, nil, func(t *testing.T, f *fleet) {
+		o := operator{f.Cluster}
+		f.CreateMachine("shop", teller, 1)
+		connections := 0
+		wrap := func(c connect.Client) connect.Client {
+			if connections++; connections == 2 { // the first has saved the default machine
+				o.says("1", "machine drop shop --confirm shop", "OK")
+			}
+			return c
+		}
+		got := o.runWith(new(strings.Builder), "1", "cluster snapshot save DIR/all", wrap)
+		if !strings.Contains(got, "shop was dropped meanwhile") || !strings.Contains(got, "machines=1 ") {
+			t.Errorf("got %s, want an archive without shop", got)
+		}
+		var said strings.Builder
+		s := program.Streams{Out: &said, Err: &said}
+		code := program.Run(t.Context(), s, restore.New(s), []string{"restore", f.Dir + "/all",
+			"--cluster", "second", "--id", "1", "--data", f.Dir + "/second"})
+		if code != exit.OK {
+			t.Errorf("got the code %d, %s, want a restore without --partial", code, &said)
+		}
 	})
 }
 
