@@ -49,8 +49,8 @@ type Options struct {
 	salvage  bool // for replay: end before the first entry that is damaged
 	isReplay bool
 
-	// isUnverified is moment.Options.MayBeUnverified. --to-end and --salvage imply it, because they
-	// ask for entries that no digest covers.
+	// isUnverified is moment.Options.MayBeUnverified, and makes replay include the entries that are
+	// not known to be committed. --to-end and --salvage imply it.
 	isUnverified bool
 }
 

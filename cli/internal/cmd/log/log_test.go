@@ -186,6 +186,8 @@ func collapse(s string) string { return strings.Join(strings.Fields(s), " ") }
 
 func TestCommandsTellWhatTheLogHolds(t *testing.T) {
 	whole, cut := dataDir(t, 0), dataDir(t, 5)
+	const tail = "the entries 8 to 8 may have been acknowledged, but DIR does not record them as " +
+		"committed; add --unverified"
 	for _, c := range []struct {
 		dir, line string
 		code      exit.Code
@@ -212,7 +214,12 @@ func TestCommandsTellWhatTheLogHolds(t *testing.T) {
 
 		{whole, "log replay DIR --to 3 --query get x", exit.OK, "1"},
 		{whole, "log replay DIR --query get x", exit.OK, "(nil)"},
-		{whole, "log replay DIR --query get z", exit.OK, "(nil)"},
+		{whole, "log replay DIR --query get z", exit.Usage, tail},
+		{whole, "log replay DIR --eval return(kv:get('z'))", exit.Usage, tail},
+		{whole, "log replay DIR --eval print(kv:get('z')) --output json", exit.Usage, tail},
+		{whole, "log replay DIR --eval return(kv:get('y'))", exit.OK, "2"},
+		{whole, "log replay DIR --to 7 --query get z", exit.OK, "(nil)"},
+		{whole, "log replay DIR --unverified --query get z", exit.OK, "3"},
 		{whole, "log replay DIR --to 8 --query get z", exit.OK, "3"},
 		{whole, "log replay DIR --to-end --query get z", exit.OK, "3"},
 		{whole, "log replay DIR --to-end --to 8", exit.Usage, "use only one"},

@@ -26,7 +26,7 @@ func TestLogIsReplayedOnTheMachineOfItsDirectory(t *testing.T) {
 		want           string
 	}{
 		{"tally", "replay DIR", exit.OK, `machine="tally version 1"`},
-		{"tally", "replay DIR --query puts", exit.OK, "2\n"},
+		{"tally", "replay DIR --to 7 --query puts", exit.OK, "2\n"},
 		{"tally", "replay DIR --machine tally", exit.OK, `machine="tally version 1"`},
 		{"tally", "replay DIR --machine lua", exit.Usage, "machine tally, but --machine is lua"},
 		{"tally", "blame DIR x", exit.Usage, "machine tally does not report"},

@@ -1,8 +1,8 @@
 package log
 
 import (
-	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"strings"
@@ -11,7 +11,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/call/calltext"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script/eval"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/machineplugin"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment"
@@ -84,15 +83,12 @@ func replay(ctx context.Context, o Options, log *source.Log) error {
 	if err != nil {
 		return err
 	}
-	to, last := log.Committed, moment.Last(log.Spans)
-	if o.toEnd || o.salvage {
-		to = last
+	to, last := o.endOf(log), moment.Last(log.Spans)
+	leavesOut := o.To == 0 && to < last
+	if leavesOut && o.save != "" {
+		return source.RefuseTail(o.Dir, to+1, last)
 	}
-	if o.save != "" && o.To == 0 && to < last {
-		return exit.Usagef("--save: the entries %d to %d may have been acknowledged, but the log does "+
-			"not record them as committed; add --to-end to include them", to+1, last)
-	}
-	span, err := chooseSpan(o, log, cmp.Or(o.To, to))
+	span, err := chooseSpan(o, log, to)
 	if err != nil {
 		return err
 	}
@@ -109,15 +105,65 @@ func replay(ctx context.Context, o Options, log *source.Log) error {
 	if missing != "" {
 		quote.Fprintf(o.Err, "warning: the state lacks %s\n", missing)
 	}
-	o.warnOfLeftOut(span.Last, last)
-	if o.Query != "" {
-		return p.ask(o)
-	}
-	if o.eval != "" {
-		return eval.RunOn(p.Player, o.Options, lua)
+	if o.asks() {
+		if leavesOut {
+			if err := p.checkTail(o, lua, last); err != nil {
+				return err
+			}
+		}
+		return p.answer(o, lua)
 	}
 	isCommitted := span.Last <= log.Committed
 	return p.print(o, played{Index: span.Last, Committed: isCommitted, Missing: missing})
+}
+
+// asks reports whether replay prints the result of --query or --eval.
+func (o Options) asks() bool { return o.Query != "" || o.eval != "" }
+
+// endOf returns the entry after which replay takes the state.
+func (o Options) endOf(log *source.Log) core.Index {
+	switch {
+	case o.To > 0:
+		return o.To
+	case o.isUnverified:
+		return moment.Last(log.Spans)
+	}
+	end := log.Committed
+	if o.asks() || o.save != "" { // as for a restore, a digest shows that its entry was committed
+		for _, s := range log.Spans {
+			for _, d := range s.Digests {
+				end = max(end, min(d.Index, s.Last))
+			}
+		}
+	}
+	return end
+}
+
+// checkTail plays the entries up to last, which may or may not be committed. It refuses if they
+// change the answer.
+func (p *replayed) checkTail(o Options, lua string, last core.Index) error {
+	sum := func(o Options) string {
+		h := sha256.New()
+		o.Out, o.Err = h, h
+		fmt.Fprint(h, p.answer(o, lua)) // a failure is an answer too
+		return string(h.Sum(nil))
+	}
+	first, before := p.At.Index+1, sum(o)
+	if err := p.PlayTo(last, p.Play); err != nil {
+		return err
+	}
+	if sum(o) != before {
+		return source.RefuseTail(o.Dir, first, last)
+	}
+	return nil
+}
+
+// answer prints the result of --query or --eval.
+func (p *replayed) answer(o Options, lua string) error {
+	if o.Query != "" {
+		return p.ask(o)
+	}
+	return eval.RunOn(p.Player, o.Options, lua)
 }
 
 // replayAndSave returns the state at the end of a span, which is a part of spans, and carries out
@@ -170,16 +216,6 @@ func (p *replayed) print(o Options, r played) error {
 		return err
 	}
 	return printLostKeys(o.Out, p.lost)
-}
-
-// warnOfLeftOut counts the entries after the last one that was known to be committed.
-func (o Options) warnOfLeftOut(to, last core.Index) {
-	isRead := program.IsTerminal(o.Err) // a program may compare both streams
-	if skipped := last - to; skipped > 0 && isRead && o.To == 0 && !o.salvage {
-		fmt.Fprintf(o.Err, "warning: entries after %d are left out, since the log does not show that "+
-			"they were committed: %d. They may be acknowledged writes; --to-end includes them\n", to,
-			skipped)
-	}
 }
 
 // printLostKeys prints a line for each table that has lost keys.

@@ -267,10 +267,14 @@ func TestNameSelectsTheMachineOfANode(t *testing.T) {
 		l.o.says("1", "machine drop shop --confirm shop", "OK")
 		l.o.says("1", "machine restore shop "+stopped+" --at latest", "of=shop")
 		l.o.says("1", "query get k --on-machine shop", "shop-two")
+		replay := "log replay " + stopped + " --on-machine shop"
+		l.o.exits(exit.OK, "", replay+" --query get k", "shop-two")
 		l.Check(os.Remove(filepath.Join(stopped, nodedir.DigestsName)))
 		fourth := "machine restore fourth " + stopped + " --at latest --of shop"
 		l.o.exits(exit.Usage, "1", fourth, "may have been acknowledged")
-		l.o.exits(exit.Usage, "", "log replay "+stopped+" --on-machine shop --save DIR/x", "--to-end")
+		l.o.exits(exit.Usage, "", replay+" --save DIR/x", "add --unverified")
+		l.o.exits(exit.Usage, "", replay+" --query get k", "add --unverified")
+		l.o.exits(exit.OK, "", replay+" --unverified --query get k", "shop-two")
 		l.o.says("1", fourth+" --unverified", "OK")
 		l.o.says("1", "query get k --on-machine fourth", "shop-two")
 		l.o.says("1", "machine restore third "+stopped+" --at latest --unverified", "add --of")

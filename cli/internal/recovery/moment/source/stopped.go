@@ -153,8 +153,13 @@ func (r Request) addTail(log *Log) error {
 		}
 		log.commit(last, entries[0].Time)
 	case r.IsLatest:
-		return exit.Usagef("the entries %d to %d may have been acknowledged, but %s does not record "+
-			"them as committed; add --%s to include them", first, last, r.path, moment.UnverifiedFlag)
+		return RefuseTail(r.path, first, last)
 	}
 	return nil
+}
+
+// RefuseTail returns the refusal to leave out the last entries of a data directory.
+func RefuseTail(dir string, first, last core.Index) error {
+	return exit.Usagef("the entries %d to %d may have been acknowledged, but %s does not record "+
+		"them as committed; add --%s to include them", first, last, dir, moment.UnverifiedFlag)
 }
