@@ -41,8 +41,8 @@ const (
 	Deprovision Verb = "deprovision"
 	// Upload (Stream, Offset, Data) stores a piece of a backup on the node that is asked.
 	Upload Verb = "upload"
-	// Restore (Name, Replicas, Wanted, Like, Stream; ResetTime) is Create with a backup uploaded to
-	// this node.
+	// Restore (Name, Replicas, Wanted, Like, Stream; ResetTime, LoseKeys) is Create with a backup
+	// uploaded to this node.
 	Restore Verb = "restore"
 	// Recover (Name, Replicas; Plan, or Confirm and Destroyed) replaces a machine that has lost its
 	// majority by one with the state and the log of its most recent surviving replica, and returns a
@@ -88,6 +88,9 @@ type Request struct {
 	// ResetTime makes Restore set the time of the log back to the time of the backup, if it is ahead.
 	ResetTime  bool `json:"reset_time,omitempty"`
 	Unrestored bool `json:"unrestored,omitempty"` // see Drop
+
+	// LoseKeys lets Restore go on if it cannot keep all idempotency keys; see Group.LostKeys.
+	LoseKeys bool `json:"lose_keys,omitempty"`
 
 	CallsOf []core.GroupID `json:"calls_of,omitempty"` // see Survey
 
@@ -135,6 +138,8 @@ func DecodeRequest(src []byte) (r Request, err error) {
 		return Request{}, fmt.Errorf("the verb %.64q takes no nodes", r.Verb)
 	case r.ResetTime && r.Verb != Restore:
 		return Request{}, fmt.Errorf("the verb %.64q takes no reset_time", r.Verb)
+	case r.LoseKeys && r.Verb != Restore:
+		return Request{}, fmt.Errorf("the verb %.64q takes no lose_keys", r.Verb)
 	case r.Unrestored && r.Verb != Drop:
 		return Request{}, fmt.Errorf("the verb %.64q takes no unrestored", r.Verb)
 	case r.CallsOf != nil && r.Verb != Survey:

@@ -68,7 +68,7 @@ func newRestore(env connect.Env) *cli.Command {
 		}, &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
 			Usage: "set a log time that is ahead back to the time of the backup",
-		}),
+		}, LoseKeysFlag()),
 		Action: func(c *cli.Context) error {
 			run, least, most := restoreOne, 2, 2
 			if c.Bool("all") {
@@ -96,6 +96,12 @@ func newRestore(env connect.Env) *cli.Command {
 	}
 }
 
+// LoseKeysFlag returns the flag that sets Choices.LoseKeys.
+func LoseKeysFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "lose-keys", DisableDefaultText: true,
+		Usage: "leave out idempotency keys that belong to no user of this cluster"}
+}
+
 func restoreAll(c *cli.Context, o connect.Options, at source.Request) error {
 	if c.IsSet("of") {
 		return exit.Usagef("--of names one machine, but --all restores all")
@@ -114,7 +120,7 @@ func restoreAll(c *cli.Context, o connect.Options, at source.Request) error {
 	}
 	return o.Administer(c, func(ctx context.Context, to *client.Client) (connect.Result, error) {
 		r := restorer{Options: o, to: to, maxReplicas: c.Int("replicas")}
-		r.resetsTime = c.Bool("reset-time")
+		r.Choices = Choices{ResetTime: c.Bool("reset-time"), LoseKeys: c.Bool("lose-keys")}
 		result, err := r.run(ctx, c.Args().First(), at)
 		return result, backupurl.ExitError(err)
 	})
@@ -150,7 +156,7 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		describe(o.Err, file)
 		m := client.RestoredMachine{
 			Name: asked.Name, Like: asked.Like, Replicas: asked.Replicas, Ancestors: listed.Ancestors,
-			ResetTime: c.Bool("reset-time"),
+			ResetTime: c.Bool("reset-time"), LoseKeys: c.Bool("lose-keys"),
 		}
 		isChosen := m.Replicas != 0 || wanted != 0
 		if listed.Name == m.Name {
@@ -174,7 +180,6 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		if err != nil {
 			return nil, err
 		}
-		warnOfKeys(o.Err, g.LostKeys)
 		if census, err := to.Survey(ctx); err == nil && census.Directory != nil { // it is restored anyway
 			warnOfScript(ctx, o, census, m, meta.Name, connect.HintSuffix(c, o.OfCluster()))
 		} else if err != nil && m.Like != "" {
@@ -211,15 +216,6 @@ func describe(w io.Writer, b *resolve.Backup) {
 		fmt.Fprintf(w, "the replay has the cluster's digest at entry %d\n", b.Replayed.Proof)
 	}
 	quote.Fprintf(w, "the backup is of machine %s\n", cmp.Or(b.Meta.Name, core.DefaultMachine))
-}
-
-// warnOfKeys reports the idempotency keys that a restore has lost.
-func warnOfKeys(w io.Writer, lost int) {
-	if lost > 0 {
-		quote.Fprintf(w, "warning: idempotency keys of the last hour that were not restored: %d. A "+
-			"command that is repeated with one of them is applied again. This cluster does not have "+
-			"their users, or access control is on in only one of the backup and the cluster\n", lost)
-	}
 }
 
 // warnOfTime reports a backup whose log was ahead of the clock, unless the restore has reset that.

@@ -33,13 +33,16 @@ const (
 	smallBackupBytes = 1 << 20
 )
 
+// Choices are the fields of client.RestoredMachine that flags set for all machines.
+type Choices struct{ ResetTime, LoseKeys bool }
+
 // restorer restores all machines of a backup, in its order. It keeps no record: the history of a
 // machine says which backup it began with.
 type restorer struct {
 	connect.Options
+	Choices
 	to          *client.Client
 	maxReplicas int  // zero: no limit
-	resetsTime  bool // see client.RestoredMachine.ResetTime
 	isOriginal  bool // the cluster is the one that was saved, in the same history
 	// hasAwaited says that the cluster began with the machines that the source's state of the default
 	// machine lists, as directory.Directory.Unrestored.
@@ -115,9 +118,9 @@ func (r *restorer) run(
 // is its present directory. No machine gets more replicas than the cluster has nodes.
 func RestoreAll(
 	ctx context.Context, o connect.Options, to *client.Client, d *directory.Directory,
-	machines []resolve.Machine, nodes int, resetsTime bool,
+	machines []resolve.Machine, nodes int, choices Choices,
 ) error {
-	r := restorer{Options: o, to: to, maxReplicas: (nodes - 1) | 1, resetsTime: resetsTime}
+	r := restorer{Options: o, to: to, maxReplicas: (nodes - 1) | 1, Choices: choices}
 	r.note(d)
 	_, err := r.restore(ctx, machines)
 	return err
@@ -182,8 +185,7 @@ func (r *restorer) finish(ctx context.Context, left int) error {
 		r.restored = append(r.restored, g)
 		quote.Fprintf(r.Err, "machine %s is restored as of %s, on nodes %s\n", f.name,
 			clock(f.meta.Taken), joined(g.Replicas))
-		warnOfKeys(r.Err, g.LostKeys)
-		warnOfTime(r.Err, f.name, f.meta, r.resetsTime)
+		warnOfTime(r.Err, f.name, f.meta, r.ResetTime)
 	}
 	return nil
 }
@@ -315,7 +317,7 @@ func (r *restorer) begin(ctx context.Context, m resolve.Machine) (*forming, erro
 	await, err := r.to.BeginRestore(ctx, client.RestoredMachine{
 		Name: m.Name, Like: m.Like, Replicas: min(m.Replicas, cmp.Or(r.maxReplicas, m.Replicas)),
 		Wanted: max(m.Replicas, m.Wanted), WantedLater: m.WantedLater, Ancestors: m.Ancestors,
-		ResetTime: r.resetsTime,
+		ResetTime: r.ResetTime, LoseKeys: r.LoseKeys,
 	}, io.TeeReader(counted, meter))
 	if err != nil {
 		return nil, err

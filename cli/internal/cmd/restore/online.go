@@ -183,7 +183,8 @@ func (r online) restoreNamed(
 		return !rec.Finished.IsZero() || !isOwed // it is restored, or dropped since, or given up
 	})
 	nodes := max(len(d.Nodes), len(members))
-	if err := machine.RestoreAll(ctx, o, to, d, owed, nodes, r.ResetTime); err != nil {
+	choices := machine.Choices{ResetTime: r.ResetTime, LoseKeys: r.losesKeys}
+	if err := machine.RestoreAll(ctx, o, to, d, owed, nodes, choices); err != nil {
 		if len(rec.Lacks) == 0 { // otherwise a repetition would fail again
 			fmt.Fprintln(r.Err, "when all nodes run, repeat the command: it continues the restore")
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/machine"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/node"
 	"github.com/tidelock-raft/tidelock/cli/internal/config/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -39,6 +40,7 @@ type Options struct {
 	JSON bool
 	// ResetTime sets a log time that is ahead back to the time at which the backup was made.
 	ResetTime bool
+	losesKeys bool // see machine.Choices
 
 	plugin    machineplugin.Choice // in place of Config.Machine, which has a default
 	isPartial bool                 // go on although the source lacks machines
@@ -57,7 +59,7 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 		Description: "Takes the place of init: while the nodes wait with --discover, run it on one\n" +
 			"host, as the user of its node. It restores every machine from a file, standard\n" +
 			"input or the URL of scheduled backups, and prints OK when all serve. If it is\n" +
-			"interrupted, repeat it. --at and --before choose an earlier moment.\n\n" +
+			"interrupted, repeat it. --at and --before choose an earlier moment.\n" +
 			"With fixed ids, or without a running node, it only writes the machine default\n" +
 			"into an empty data directory, and the cluster needs a new name.\n\n" +
 			"  tidelock restore s3://bucket/prefix --config tidelock.ini\n" +
@@ -68,7 +70,7 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 		}, &cli.BoolFlag{
 			Name: "partial", DisableDefaultText: true,
 			Usage: "go on although the backup lacks machines",
-		}, &cli.BoolFlag{
+		}, machine.LoseKeysFlag(), &cli.BoolFlag{
 			Name: goneFlag, DisableDefaultText: true, Category: "identity and peers",
 			Usage: "take over the --backup URL of a cluster of another name, which will not run again",
 		}, &cli.DurationFlag{
@@ -112,6 +114,7 @@ func action(c *cli.Context, env connect.Env, adjust func(*server.Config)) error 
 	}
 	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}
 	o.ResetTime, o.plugin, o.isPartial = c.Bool("reset-time"), plugin, c.Bool("partial")
+	o.losesKeys = c.Bool("lose-keys")
 	o.isOldGone = c.Bool(goneFlag)
 	c.Context = backupurl.WithWarnings(c.Context, s.Err)
 	if config.ID == 0 && len(config.Discovery.Names) > 0 {

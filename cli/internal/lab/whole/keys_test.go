@@ -45,19 +45,23 @@ func (y tenancy) save(machine string) string {
 	return filepath.Join(y.Dir, machine+".snap")
 }
 
-func (y tenancy) restore(name string, file []byte) {
+func (y tenancy) restore(name string, file []byte, losesKeys bool) {
 	y.ask(directory.Request{Verb: directory.Upload, Stream: 1, Data: bytes.Clone(file)})
-	y.ask(restoring(name, 1))
+	r := restoring(name, 1)
+	r.LoseKeys = losesKeys
+	y.ask(r)
 }
 
-// restoreLosing restores a backup of the machine default, and checks the warning about lost keys.
+// restoreLosing restores a backup of the machine default. If keys are lost, that takes a flag, and
+// the refusal leaves the name free.
 func (y tenancy) restoreLosing(name, path string, lost int) {
 	y.t.Helper()
-	want := "machine default\n" + datadir.CallsNote + "\nOK machine=" + name
+	line := "machine restore " + name + " " + path
 	if lost > 0 {
-		want = fmt.Sprintf("that were not restored: %d.", lost)
+		y.says("root", "1", line, fmt.Sprintf("that would be lost: %d.", lost))
+		line += " --lose-keys"
 	}
-	y.says("root", "1", "machine restore "+name+" "+path, want)
+	y.says("root", "1", line, "machine default\n"+datadir.CallsNote+"\nOK machine="+name)
 }
 
 // adds sends the command add of counter, always with the same key, and checks its result.
@@ -77,7 +81,7 @@ func TestRestoredMachineKeepsTheKeysOfTheSameUsersOnly(t *testing.T) {
 		y.addUser("ann", "--role admin")
 		y.adds("ann", "a", 2)
 		file = must(os.ReadFile(y.save("a")))
-		y.restore("b", file)
+		y.restore("b", file, false)
 		y.adds("root", "b", 1)
 		y.adds("ann", "b", 2)
 
@@ -86,13 +90,13 @@ func TestRestoredMachineKeepsTheKeysOfTheSameUsersOnly(t *testing.T) {
 		y.Host(1).Start()
 		y.Pass(5 * time.Second)
 		y.addUser("ann", "--role admin")
-		y.restore("a", file)
+		y.restore("a", file, true)
 		y.adds("root", "a", 1)
 		y.adds("ann", "a", 3) // another user of that name
 	})
 	other := func(t *testing.T, f *fleet) { // the same steps give its root the same index
 		y := guarded(f)
-		y.restore("a", file)
+		y.restore("a", file, true)
 		y.adds("root", "a", 3)
 	}
 	withFleet(t, 1, nil, other)
@@ -139,5 +143,18 @@ func TestDefaultRestoredAsAnotherMachineKeepsTheKeysOfTheSameUsersOnly(t *testin
 		y.Check(os.WriteFile(y.Dir+"/other.snap", file, 0o600))
 		y.restoreLosing("a", y.Dir+"/other.snap", 2)
 		y.adds("root", "a", 4)
+	})
+}
+
+func TestRestoreOfAllMachinesLosesKeysOnlyIfAsked(t *testing.T) {
+	withFleet(t, 1, nil, func(t *testing.T, f *fleet) {
+		y := guarded(f)
+		y.ask(directory.Request{Verb: directory.Create, Name: "a", Script: []byte(counter)})
+		y.adds("root", "a", 1)
+		y.says("root", "1", "cluster snapshot save DIR/all.tar", "OK")
+		f.loseDisks([]core.NodeID{1}, y.Dir+"/all.tar", "not restored yet")
+		y.says("root", "1", "access disable", "OK")
+		y.says("root", "1", "machine restore --all DIR/all.tar", "add --lose-keys")
+		y.says("root", "1", "machine restore --all DIR/all.tar --lose-keys", "OK restored=1")
 	})
 }

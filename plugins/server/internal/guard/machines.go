@@ -112,6 +112,9 @@ func noteOfDirectory(r *directory.Request) string {
 		if r.ResetTime {
 			note += " --reset-time"
 		}
+		if r.LoseKeys {
+			note += " --lose-keys"
+		}
 		if r.Unrestored {
 			note += " --unrestored"
 		}

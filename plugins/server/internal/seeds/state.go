@@ -29,7 +29,7 @@ type Target struct {
 	Name  string            // of the machine
 	Level core.FeatureLevel // of the cluster
 
-	ResetTime bool // see directory.Request
+	ResetTime, LoseKeys bool // see directory.Request
 }
 
 // Peek returns the description of an upload, which is not verified yet, and its length. Both are
@@ -50,7 +50,7 @@ func (k *Keeper) Peek(user string, stream uint64) (meta backup.Meta, bytes int64
 
 // FromUpload verifies an upload, and makes its state, without users and directory, the first of a
 // group in a cluster. It returns the description of the backup, and the number of idempotency keys
-// that are lost. Errors: *core.Failure, core.ErrClosed.
+// that are lost, which needs Target.LoseKeys. Errors: *core.Failure, core.ErrClosed.
 func (k *Keeper) FromUpload(
 	ctx context.Context, to Target, cluster session.Destination, user string, stream uint64,
 ) (meta backup.Meta, lostKeys int, err error) {
@@ -67,6 +67,12 @@ func (k *Keeper) FromUpload(
 			}
 			lostKeys = m.DetachInto(cluster, meta.History.ID)
 			err = to.adopt(m, meta.Snapshot.Membership.FeatureLevel())
+		}
+		if err == nil && lostKeys > 0 && !to.LoseKeys {
+			err = answer.Refusal(directory.CodeInvalid, "idempotency keys of the last hour that would be "+
+				"lost: %d. This cluster does not have their users, or access control is on in only one of "+
+				"the backup and the cluster. A command that is repeated with such a key would be applied "+
+				"again; if no client repeats one here, add --lose-keys", lostKeys)
 		}
 		return meta.Snapshot, err
 	})
