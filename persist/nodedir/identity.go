@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -58,6 +60,10 @@ type Identity struct {
 	// PeerTLS says which transports had TLS at the last start; empty: none. Earlier versions ignore
 	// it, and drop it when they write the file.
 	PeerTLS Coverage `json:"peer_tls,omitzero"`
+
+	// MovedTo is STORE:DIR, with an absolute path, if migrate-store has moved the node there. No node
+	// starts on this directory then. Earlier versions ignore it.
+	MovedTo string `json:"moved_to,omitempty"`
 }
 
 // Coverage says how many of the transports of a node have TLS.
@@ -103,6 +109,17 @@ func ReadIdentity(fsys vfs.FS, dir string) (found Identity, err error) {
 		return found, &core.CorruptError{Path: path, Offset: -1, Err: errors.New("a field is missing")}
 	}
 	return found, nil
+}
+
+// CheckNotMoved returns an error with the next step if the node has left dir, whose identity is i.
+func (i Identity) CheckNotMoved(dir string) error {
+	if i.MovedTo == "" {
+		return nil
+	}
+	store, target, _ := strings.Cut(i.MovedTo, ":")
+	return fmt.Errorf("%s is no longer in use: node %d was moved, and starts with --store %s --data "+
+		"%s. To move it back: tidelock migrate-store --from %s --to %s", dir, i.Node,
+		quote.Shell(store), quote.Shell(target), quote.Shell(i.MovedTo), quote.Shell(i.Store+":"+dir))
 }
 
 // Write makes the identity of a data directory durable.

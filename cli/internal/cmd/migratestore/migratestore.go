@@ -31,8 +31,9 @@ func New(s program.Streams) *cli.Command {
 	return &cli.Command{
 		Name: "migrate-store", Usage: "move a stopped node's data to another store",
 		Description: "Copies terms, votes and logs from one store to another. DIR is the data\n" +
-			"directory of the node; if the two differ, the snapshots are copied, too. The source\n" +
-			"does not change. The target is valid only after it has been read back and compared.\n" +
+			"directory of the node; if the two differ, the snapshots are copied, too, and no node\n" +
+			"starts on the source any more. To go back before the node has run, swap --from and\n" +
+			"--to. The target is valid only after it has been read back and compared.\n" +
 			"Both stores take their options as in a node. Then start the node with --store and\n" +
 			"the new name. Take one node at a time, and wait for tidelock ready --safe before\n" +
 			"each stop. Only with fewer than three voters or a machine with one replica,\n" +
@@ -91,7 +92,7 @@ func sentence(o Options, r migrate.Report) string {
 	text := fmt.Sprintf("OK %s moved from %v to %v and read back. Start the node with --store %s",
 		what, o.From, o.To, o.To.Store)
 	if o.From.Dir != o.To.Dir {
-		text += fmt.Sprintf(" --data %s and never again on %s", quote.Path(o.To.Dir), o.From.Dir)
+		text += " --data " + quote.Path(o.To.Dir)
 	}
 	return text
 }

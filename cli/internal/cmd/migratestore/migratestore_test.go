@@ -138,6 +138,50 @@ func TestBothStoresAreMarked(t *testing.T) {
 	}
 }
 
+// wantMoved checks in which of two directories a node may start.
+func wantMoved(t *testing.T, from, to string) {
+	t.Helper()
+	for _, dir := range []string{from, to} {
+		owner, err := nodedir.ReadIdentity(vfs.OS(), dir)
+		if err != nil || (owner.CheckNotMoved(dir) == nil) != (dir == to) {
+			t.Errorf("%s: got %+v, %v, want the node in %s", dir, owner, err, to)
+		}
+	}
+}
+
+func TestOnlyOneDirectoryOfAMovedNodeIsInUse(t *testing.T) {
+	dir, other := newDir(t), t.TempDir()
+	there := "migrate-store --from wal:DIR --to bbolt:" + other
+	back := "migrate-store --from bbolt:" + other + " --to wal:" + dir
+	want(t, dir, there, "OK groups")
+	wantMoved(t, dir, other)
+	for _, line := range []string{
+		there, "migrate-store --from wal:DIR --to wal:" + t.TempDir(), moveIn, "rejoin DIR",
+		"recover DIR --survivors 1 --plan", "recover --all DIR --copy staging --plan",
+	} {
+		want(t, dir, line, back)
+	}
+	want(t, dir, there+" --check", "OK groups")
+	want(t, dir, "log replay DIR", "digest")
+	want(t, dir, back, "OK groups")
+	wantMoved(t, other, dir)
+
+	// An interruption leaves both directories marked.
+	owner, err := nodedir.ReadIdentity(vfs.OS(), dir)
+	owner.MovedTo = "bbolt:" + other
+	if err := errors.Join(err, owner.Write(vfs.OS(), dir)); err != nil {
+		t.Fatal(err)
+	}
+	want(t, dir, there, "OK groups")
+	wantMoved(t, dir, other)
+
+	if err := (nodedir.Runs{Format: 1, Last: 7}).Write(vfs.OS(), other); err != nil {
+		t.Fatal(err)
+	}
+	want(t, dir, back, "is out of date")
+	wantMoved(t, dir, other)
+}
+
 func newDir(t *testing.T) string {
 	const script = `return { name = "shop", version = 1, commands = { idle = function() end } }`
 	dir := logtest.New(t, script).Dir(logtest.Layout{})

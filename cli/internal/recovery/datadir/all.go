@@ -164,7 +164,7 @@ func (v *allRecovery) open() error {
 
 func (v *allRecovery) openDir(path string) (err error) {
 	d := &localDir{path: path}
-	if d.owner, err = readOwner(nodedir.Corrected(vfs.OS()), path); err != nil {
+	if d.owner, err = readPresentOwner(nodedir.Corrected(vfs.OS()), path); err != nil {
 		return err
 	}
 	if v.dirOf(d.owner.Node) != nil {

@@ -89,6 +89,16 @@ func readOwner(fsys vfs.FS, dir string) (nodedir.Identity, error) {
 	return owner, err
 }
 
+// readPresentOwner is readOwner for a command that prepares a directory for a start. It also
+// returns exit.ErrUsage if the node was moved.
+func readPresentOwner(fsys vfs.FS, dir string) (nodedir.Identity, error) {
+	owner, err := readOwner(fsys, dir)
+	if moved := owner.CheckNotMoved(dir); err == nil && moved != nil {
+		err = exit.Mark(moved, exit.ErrUsage)
+	}
+	return owner, err
+}
+
 // hintAtNodes names the data directories below a data path, if there are any.
 func hintAtNodes(fsys vfs.FS, dir string) string {
 	entries, _ := os.ReadDir(dir) // the error that gets the hint says enough

@@ -49,12 +49,14 @@ type migration struct {
 	locks    []io.Closer
 	scratch  string // directory of the copies
 	dry      bool
+	former   *nodedir.Identity // of the target, if the node has left it and now returns
 	meter    *progress.Meter
 }
 
 // Migrate copies the data of a stopped node to another store, in the same data directory or in
-// another one. The source does not change. The target gets its name, and the directory its
-// identity, after the data were read back and compared. With dry, nothing is written: the source is
+// another one. The log of the source does not change. The target gets its name, and the directory
+// its identity, after the data were read back and compared; see handOver. A node that has not run
+// since returns to its former directory without a copy. With dry, nothing is written: the source is
 // read, and compared with the target if that has data. Errors: exit.ErrUsage, core.ErrCorrupt.
 func Migrate(
 	ctx context.Context, from, to Place, stores Stores, dry bool, meter *progress.Meter,
@@ -94,7 +96,7 @@ func (m *migration) directories() int {
 
 // clean removes temporary directories, also those of an earlier migration that failed.
 func (m *migration) clean() error {
-	if m.dry {
+	if m.dry || m.former != nil {
 		return os.RemoveAll(m.scratch)
 	}
 	return errors.Join(os.RemoveAll(m.copied(m.from.Store)), os.RemoveAll(m.to.path()+newSuffix))
@@ -120,7 +122,12 @@ func (m *migration) begin() error {
 		return exit.Usagef("%s belongs to a node whose log is kept by store %s, not %s",
 			m.from.Dir, m.owner.Store, m.from.Store)
 	}
-	if m.dry {
+	if !m.dry {
+		if err := m.checkMoves(); err != nil {
+			return err
+		}
+	}
+	if m.dry || m.former != nil {
 		m.scratch, err = os.MkdirTemp("", "tidelock-migrate-")
 		return err
 	}
@@ -145,6 +152,9 @@ func (m *migration) lock(dir string) error {
 }
 
 func (m *migration) run(ctx context.Context) (r migrate.Report, err error) {
+	if m.former != nil {
+		return m.moveBack(ctx)
+	}
 	if !m.dry { // first, because the copy may need their space
 		if err := m.clean(); err != nil {
 			return r, fmt.Errorf("remove the files of an earlier attempt: %w", err)
@@ -231,8 +241,12 @@ func (m *migration) commit(building string) error {
 	if err := errors.Join(m.copyRuns(), m.copyReplicas(), m.copyDigests()); err != nil {
 		return err
 	}
-	m.owner.Store = m.to.Store
-	return m.owner.Write(m.fs, m.to.Dir)
+	target := m.owner
+	target.Store = m.to.Store
+	if m.directories() == 1 {
+		return target.Write(m.fs, m.to.Dir)
+	}
+	return m.handOver(target)
 }
 
 // copyReplicas copies the list of replicas to another data directory, if there is one.

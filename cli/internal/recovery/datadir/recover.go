@@ -206,7 +206,7 @@ func (v *recovery) read(dir string) (s Survivor, err error) {
 	if s.data, err = open(lock, dir, asideSuffix+v.RecoverRequest.Confirm, v.Stores); err != nil {
 		return s, err
 	}
-	if s.owner, err = nodedir.ReadIdentity(v.fs, dir); err != nil {
+	if s.owner, err = readPresentOwner(v.fs, dir); err != nil {
 		return s, err
 	}
 	s.Node = s.owner.Node

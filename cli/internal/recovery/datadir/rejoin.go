@@ -44,7 +44,7 @@ const rejoinSuffix = ".before-rejoin-"
 // Rejoin can be repeated. Errors: exit.ErrUsage.
 func Rejoin(dir string, stores Stores) (done Rejoined, err error) {
 	fsys := vfs.OS()
-	owner, err := readOwner(nodedir.Corrected(fsys), dir)
+	owner, err := readPresentOwner(nodedir.Corrected(fsys), dir)
 	if err != nil {
 		return done, err
 	}

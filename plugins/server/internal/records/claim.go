@@ -14,7 +14,7 @@ import (
 
 // OwnerError says that a data directory belongs to a node with another configuration.
 type OwnerError struct {
-	Field string // of server.Config: ID, Cluster or Store
+	Field string // of server.Config: ID, Cluster, Store or Dir
 	Text  string
 }
 
@@ -70,7 +70,9 @@ func introduce(c Config) (nodedir.Identity, error) {
 func checkOwner(found nodedir.Identity, c Config) error {
 	dir := filepath.Clean(c.Dir)
 	path := filepath.Join(dir, nodedir.IdentityName)
-	switch {
+	switch moved := found.CheckNotMoved(dir); {
+	case moved != nil:
+		return otherOwner("Dir", "%v", moved)
 	case found.Node != c.Node:
 		return otherOwner("ID", "%s: the directory belongs to node %d, this is node %d",
 			path, found.Node, c.Node)
