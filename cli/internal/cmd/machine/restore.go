@@ -68,7 +68,7 @@ func newRestore(env connect.Env) *cli.Command {
 		}, &cli.BoolFlag{
 			Name: "reset-time", DisableDefaultText: true,
 			Usage: "set a log time that is ahead back to the time of the backup",
-		}, LoseKeysFlag()),
+		}, LoseKeysFlag("directory")),
 		Action: func(c *cli.Context) error {
 			run, least, most := restoreOne, 2, 2
 			if c.Bool("all") {
@@ -96,9 +96,9 @@ func newRestore(env connect.Env) *cli.Command {
 	}
 }
 
-// LoseKeysFlag returns the flag that sets Choices.LoseKeys.
-func LoseKeysFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "lose-keys", DisableDefaultText: true,
+// LoseKeysFlag returns the flag that sets Choices.LoseKeys, under a heading of the help.
+func LoseKeysFlag(heading string) cli.Flag {
+	return &cli.BoolFlag{Name: "lose-keys", DisableDefaultText: true, Category: heading,
 		Usage: "leave out idempotency keys that belong to no user of this cluster"}
 }
 

@@ -59,7 +59,7 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 		Description: "Takes the place of init: while the nodes wait with --discover, run it on one\n" +
 			"host, as the user of its node. It restores every machine from a file, standard\n" +
 			"input or the URL of scheduled backups, and prints OK when all serve. If it is\n" +
-			"interrupted, repeat it. --at and --before choose an earlier moment.\n" +
+			"interrupted, repeat it. --at and --before choose an earlier moment.\n\n" +
 			"With fixed ids, or without a running node, it only writes the machine default\n" +
 			"into an empty data directory, and the cluster needs a new name.\n\n" +
 			"  tidelock restore s3://bucket/prefix --config tidelock.ini\n" +
@@ -70,7 +70,7 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 		}, &cli.BoolFlag{
 			Name: "partial", DisableDefaultText: true,
 			Usage: "go on although the backup lacks machines",
-		}, machine.LoseKeysFlag(), &cli.BoolFlag{
+		}, machine.LoseKeysFlag("named machines"), &cli.BoolFlag{
 			Name: goneFlag, DisableDefaultText: true, Category: "identity and peers",
 			Usage: "take over the --backup URL of a cluster of another name, which will not run again",
 		}, &cli.DurationFlag{
