@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
 )
 
 // This file founds a cluster with fixed ids. An empty log looks the same at a first start and
@@ -47,7 +48,12 @@ func (c Config) needsInit() bool {
 		isLocal, _ := c.exposure().IsLocal(string(address)) // a name may resolve to anything later
 		return !isLocal
 	}
-	return isRemote(core.Addr(c.APIListen)) || slices.ContainsFunc(c.listen, isRemote)
+	for i, t := range c.Transports {
+		if t.Name != peers.InProcess && isRemote(c.listen[i]) {
+			return true
+		}
+	}
+	return isRemote(core.Addr(c.APIListen))
 }
 
 // founding answers Init at a node with needsInit, and passes all other requests on.

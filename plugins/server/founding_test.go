@@ -120,6 +120,7 @@ func TestWhoNeedsInit(t *testing.T) {
 		"peer port":   {Config{ID: 1, Listen: "192.0.2.1:9001"}, true},
 		"client port": {Config{ID: 1, APIListen: ":8101"}, true},
 		"insecure":    {Config{ID: 1, Bind: "192.0.2.1", Insecure: true}, true},
+		"no network":  {Config{ID: 1, Listen: "n:1", Transports: []Plugin{{Name: "memory"}}}, false},
 		"AutoInit":    {Config{ID: 1, Bind: "192.0.2.1", AutoInit: true}, false},
 		"Join":        {Config{ID: 1, Bind: "192.0.2.1", Peers: []Peer{{ID: 2}}, Join: true}, false},
 	} {
