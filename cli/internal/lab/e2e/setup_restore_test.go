@@ -162,11 +162,16 @@ func restoreAgainJob(s *site) {
 	h.await(`which continues`, "raft-client cluster snapshot inspect %s", backupURL)
 
 	for _, next := range []struct {
-		source string
-		orders int
-	}{{backupURL, 3}, {"file://$(cat /mnt/old) --at latest", 4}} {
+		source    string
+		orders    int
+		losesKeys bool // those of shop are from before two restores
+	}{{backupURL, 3, true}, {"file://$(cat /mnt/old) --at latest", 4, false}} {
 		s.destroyAll()
 		s.startAll()
+		if next.losesKeys {
+			h.run("%s %s", restoreLine, next.source).exits(exit.Failed, `add --lose-keys`)
+			next.source += " --lose-keys"
+		}
 		h.run("%s %s", restoreLine, next.source).is(`^OK cluster=tidelock `)
 		h.run("raft-client export orders --on-machine shop").is(orderRows(next.orders))
 	}

@@ -70,9 +70,9 @@ func (k *Keeper) FromUpload(
 		}
 		if err == nil && lostKeys > 0 && !to.LoseKeys {
 			err = answer.Refusal(directory.CodeInvalid, "idempotency keys of the last hour that would be "+
-				"lost: %d. This cluster does not have their users, or access control is on in only one of "+
-				"the backup and the cluster. A command that is repeated with such a key would be applied "+
-				"again; if no client repeats one here, add --lose-keys", lostKeys)
+				"lost: %d. This cluster does not have their users, was restored twice since, or differs "+
+				"from the backup in whether access control is on. A command that is repeated with such a "+
+				"key would be applied again; if no client repeats one here, add --lose-keys", lostKeys)
 		}
 		return meta.Snapshot, err
 	})
