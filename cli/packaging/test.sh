@@ -14,8 +14,8 @@ trap 'wait; rm -rf --one-file-system "$work"' EXIT
 bootstrap() {
 	mkdir "$work/cache"
 	for _ in 1 2 3; do
-		unshare --mount debootstrap --cache-dir="$work/cache" --variant=minbase --include=systemd \
-			bookworm "$root" && return
+		unshare --mount debootstrap --cache-dir="$work/cache" --variant=minbase \
+			--include=systemd,iproute2 bookworm "$root" && return
 		rm -rf --one-file-system "$root"
 	done
 	return 1

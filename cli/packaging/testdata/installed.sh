@@ -122,16 +122,18 @@ systemctl restart tidelock
 eventually prints '^earlier$' raft-client get greeting
 pass "the package replaces that of the last release, whose node keeps running and its data"
 
-# The service and two more processes read the file, edited as its comments say. Loopback addresses
-# stand for hosts.
+# The service and two more processes read the file, edited as its comments say. Addresses that
+# exist only in this container stand for hosts.
 systemctl stop tidelock
+for n in 1 2 3; do ip address add "192.0.2.$n/32" dev lo; done
+echo RAFT_BIND=192.0.2.1 >/etc/tidelock/environment
 mv /var/lib/tidelock/node1 /var/lib/tidelock/single
 quietly tidelock certs init
-quietly tidelock certs node --shared --hosts 127.0.0.2,127.0.0.3
+quietly tidelock certs node --shared --hosts 192.0.2.1,192.0.2.2,192.0.2.3
 install -m 644 certs/{ca,node}.pem /etc/tidelock
 install -m 640 -g tidelock certs/node.key /etc/tidelock
 sed -i -E 's/^# (discover =|[a-z]+\.tls\.)/\1/; /^(id =|\[nodes\]|1 =)/d
-	s/db.example.org/127.0.0.1,127.0.0.2,127.0.0.3/' $config
+	s/db.example.org/192.0.2.1,192.0.2.2,192.0.2.3/' $config
 prints '^OK$' raft-node config check $config
 unset RAFT_ENDPOINTS
 quietly timeout 60 systemctl enable --now tidelock
@@ -144,7 +146,7 @@ pass "with discovery, the start returns while the node waits"
 other_hosts() {
 	for n in 2 3; do
 		systemd-run --quiet --collect --unit "host$n" \
-			raft-node --config $config --bind "127.0.0.$n" --data "$1/$n"
+			raft-node --config $config --bind "192.0.2.$n" --data "$1/$n"
 	done
 }
 
@@ -164,8 +166,8 @@ rm $config.admin-token
 systemctl start tidelock
 eventually prints 'access recover' unit StatusText
 quietly runuser -u tidelock tidelock access recover /var/lib/tidelock/node1
-way=(--token-file /var/lib/tidelock/node1/recovery-token --endpoints 127.0.0.1:8101
-	--tls.ca /etc/tidelock/ca.pem --tls.name 127.0.0.2)
+way=(--token-file /var/lib/tidelock/node1/recovery-token --endpoints 192.0.2.1:8101
+	--tls.ca /etc/tidelock/ca.pem)
 quietly tidelock user add admin --role admin --password correct-horse "${way[@]}"
 quietly tidelock access enable "${way[@]}"
 export RAFT_USER=admin RAFT_PASSWORD=correct-horse
