@@ -41,7 +41,7 @@ async function proxy(t, before = () => undefined) {
     const own = await before(body, request.url);
     if (own) return response.writeHead(own[0]).end(own[1]);
     const headers = { ...request.headers, authorization: `Bearer ${tokens.ann}` };
-    if (request.headers.authorization.includes(" tl.")) headers.authorization = request.headers.authorization;
+    if (request.headers.authorization?.includes(" tl.")) headers.authorization = request.headers.authorization;
     const onward = http.request(url + request.url, { method: request.method, headers }, (answer) => {
       answer.on("end", () => p.emit("response")).pipe(response.writeHead(answer.statusCode, answer.headers));
     });
