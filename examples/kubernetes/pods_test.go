@@ -261,7 +261,7 @@ func (c *cluster) newPod(t *testing.T, spec core.PodSpec, of core.Container, ord
 	p.volumes = slices.Collect(maps.Values(dirs))
 	peers := c.set.Spec.ServiceName
 	names := []string{ // pairs for strings.NewReplacer
-		peers + ":9100", c.hosts(3, ":9100"),
+		peers + ":9100", c.hosts(max(3, ordinal), ":9100"), // the Service has each pod
 		c.set.Name + "-", c.network, "." + peers + ".$(NAMESPACE).svc", "", "0.0.0.0", p.ip,
 		"192.0.2.0/28", podNetwork,
 	}
