@@ -12,6 +12,7 @@ const (
 	featureLanguage10                // likewise
 	featureLanguage11                // likewise
 	featureLanguage12                // likewise
+	featureLanguage13                // likewise
 	featureValue                     // a state.value was written
 	featureOrdered                   // the orders by value and by field differed from that by key
 	featureScanned                   // a scan took several steps
@@ -59,7 +60,7 @@ const (
 
 var featureNames = [features]string{
 	"language 5", "language 6", "language 7", "language 8", "language 9", "language 10",
-	"language 11", "language 12", "value written", "orders by value and field",
+	"language 11", "language 12", "language 13", "value written", "orders by value and field",
 	"scan in steps", "row expired", "changes and map within a row", "row renamed",
 	"command of a user", "forbidden by allow", "command with a key", "result of a key repeated",
 	"script pushed", "language upgraded", "script rolled back", "language rolled back",

@@ -168,12 +168,54 @@ type Rules struct {
 	// replaces, and of the rows that the call has read. Otherwise a row that a later version has given
 	// a new field cannot be updated after a rollback.
 	KeptFields bool
+
+	// WrittenNils fails a call that has nil in a prefix, as a bound of the method remove, or as the
+	// value of a row, and defines the option all of remove. Otherwise nil selects all rows, or
+	// deletes the row.
+	WrittenNils bool
+
+	// FailingReturns fails a command that returns nil or false with a message. Otherwise the message
+	// is dropped, and the writes stay.
+	FailingReturns bool
+
+	// GuardedQueries asks the function allow for queries too. Otherwise it guards only commands.
+	GuardedQueries bool
+
+	// EnforcedTypes checks arguments and rows against their declared types. Otherwise only the
+	// comment "check types" and the option checked do.
+	EnforcedTypes bool
+
+	// WholeDocuments keeps the nulls of every table that is stored or returned. Otherwise only
+	// json.keep_nulls and a row that is written back keep them.
+	WholeDocuments bool
+
+	// ExplicitRoutes refuses a route that does not say that it is public, if the script has allow, or
+	// whether its header cookie is a digest. Otherwise it is public, and the cookie is logged.
+	ExplicitRoutes bool
+
+	// RetriedDeliveries undoes a delivery to a webhook whose status is 300 or more. Otherwise it
+	// counts as delivered, and the sender's retry runs nothing.
+	RetriedDeliveries bool
+
+	// StrictEscapes refuses the escapes of later versions of Lua, and those above 255. Otherwise they
+	// give other bytes than their author expects.
+	StrictEscapes bool
+
+	// SecretRandom derives math.random and ctx.random from the secret seed. Otherwise a client can
+	// compute them from the position and time of the entry.
+	SecretRandom bool
+
+	// DottedModules lets require read a dot as the end of a folder. Otherwise such a name is an error.
+	DottedModules bool
+
+	// CallableMetamethods lets a metamethod be a table with __call. Otherwise it must be a function.
+	CallableMetamethods bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
 func RulesOf(version uint32) Rules {
 	since7, since8, since9, since10 := version >= 7, version >= 8, version >= 9, version >= 10
-	since11, since12 := version >= 11, version >= 12
+	since11, since12, since13 := version >= 11, version >= 12, version >= 13
 	return Rules{
 		WholeLists:    since7,
 		FrozenModules: since7,
@@ -219,6 +261,18 @@ func RulesOf(version uint32) Rules {
 		RowTypes:  since11,
 
 		KeptFields: since12,
+
+		WrittenNils:         since13,
+		FailingReturns:      since13,
+		GuardedQueries:      since13,
+		EnforcedTypes:       since13,
+		WholeDocuments:      since13,
+		ExplicitRoutes:      since13,
+		RetriedDeliveries:   since13,
+		StrictEscapes:       since13,
+		SecretRandom:        since13,
+		DottedModules:       since13,
+		CallableMetamethods: since13,
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // The versions of the language that this program runs.
 const (
 	OldestLanguage = sandbox.Version
-	NewestLanguage = 12
+	NewestLanguage = 13
 )
 
 // canonical is the file name of a script whose name is not known yet.
