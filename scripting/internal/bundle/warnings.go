@@ -2,28 +2,13 @@ package bundle
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
-// WarningNames has the name of each warning about a script. A name never changes its meaning, since
-// comments and programs refer to it. Its message says what is wrong, and what to change.
-var WarningNames = []string{
-	"caught-error", "day-or-weekday", "decimal-compared", "dropped-nulls", "empty-index",
-	"entry-as-key", "hidden-rows", "ignored-annotation", "ignored-argument", "kept-delivery",
-	"key-type", "late-declaration", "logged-cookie", "lost-change", "lost-cursor",
-	"misplaced-option", "missing-field", "moved-webhook", "new-argument", "nil-bound",
-	"nil-prefix", "not-a-table", "not-in-query", "not-utf8", "old-zones", "open-route",
-	"optional-bound", "partial-index", "public-random", "repeated-key", "repeated-migrate",
-	"repeated-rollback", "retried-draw", "same-name", "series-ends", "shared-ids", "shared-webhook",
-	"string-field", "true-null", "unapplied-default", "unchecked-types", "undeclared-field",
-	"undeclared-value", "undefined-name", "unknown-ignore", "unknown-option", "unused-collection",
-	"unused-nulls", "unwritten-field", "wait-returns", "zone-at-load",
-}
-
-var ignore = quote.Pattern(`--+ *tidelock: *ignore +([a-z0-9-]+(?: *, *[a-z0-9-]+)*)`)
+var ignore = quote.Pattern(
+	`--+ *tidelock: *ignore(-file)?(?: +([a-z0-9-]+(?: *, *[a-z0-9-]+)*)|\s*$|\s+[^a-z0-9\s])`)
 
 // Warn returns a warning. Its message ends with its name in brackets.
 func Warn(name, file string, line int, message string) *ScriptError {
@@ -34,16 +19,18 @@ func Warn(name, file string, line int, message string) *ScriptError {
 func NameOf(e *ScriptError) string { return e.name }
 
 // Ignores has the comments "-- tidelock: ignore NAME" of a script. One silences the warning in its
-// line or, if it is in a line of comments, in the next line of code.
+// line or, if it is in a line of comments, in the next line of code. With ignore-file it silences
+// it in the whole file, and without a name all warnings there.
 type Ignores struct {
 	main    string
 	modules map[string]bool
 	set     map[ScriptError]bool // without Message; File is empty for the main file
+	files   map[ScriptError]bool // likewise, and without Line; an empty name stands for all
 }
 
 // IgnoresOf reads the comments of a script whose main file has a name.
 func IgnoresOf(file string, text []byte) Ignores {
-	g := Ignores{main: file, modules: map[string]bool{}, set: map[ScriptError]bool{}}
+	g := Ignores{file, map[string]bool{}, map[ScriptError]bool{}, map[ScriptError]bool{}}
 	files, _ := Unbundle(text)
 	for i, f := range files {
 		name := ""
@@ -51,21 +38,39 @@ func IgnoresOf(file string, text []byte) Ignores {
 			name = f.Module + ".lua"
 			g.modules[name] = true
 		}
-		var open []string
-		for n, line := range bytes.Split(f.Text, []byte("\n")) {
-			if found := ignore().FindSubmatch(line); found != nil {
-				open = append(open, strings.Fields(strings.ReplaceAll(string(found[1]), ",", " "))...)
-			}
-			if bytes.HasPrefix(bytes.TrimSpace(line), []byte("--")) {
-				continue
-			}
-			for _, warning := range open {
-				g.set[ScriptError{File: name, Line: n + 1, name: warning}] = true
-			}
-			open = nil
-		}
+		g.read(name, f.Text)
 	}
 	return g
+}
+
+// read adds the comments of a file.
+func (g Ignores) read(file string, text []byte) {
+	var open []string
+	for n, line := range bytes.Split(text, []byte("\n")) {
+		if found := ignore().FindSubmatch(line); found != nil {
+			names := strings.Fields(strings.ReplaceAll(string(found[2]), ",", " "))
+			open = append(open, names...)
+			if isOfFile := len(found[1]) > 0; isOfFile {
+				g.addFile(file, names)
+			}
+		}
+		if bytes.HasPrefix(bytes.TrimSpace(line), []byte("--")) {
+			continue
+		}
+		for _, warning := range open {
+			g.set[ScriptError{File: file, Line: n + 1, name: warning}] = true
+		}
+		open = nil
+	}
+}
+
+func (g Ignores) addFile(file string, names []string) {
+	if len(names) == 0 {
+		g.files[ScriptError{File: file}] = true
+	}
+	for _, warning := range names {
+		g.files[ScriptError{File: file, name: warning}] = true
+	}
 }
 
 // Silences reports whether a comment silences a warning.
@@ -74,7 +79,8 @@ func (g Ignores) Silences(w *ScriptError) bool {
 	if g.modules[w.File] {
 		key.File = w.File
 	}
-	return g.set[key]
+	return g.set[key] || g.files[ScriptError{File: key.File, name: w.name}] ||
+		g.files[ScriptError{File: key.File}]
 }
 
 // Unknown returns a warning for each name in a comment that no warning has.
@@ -83,7 +89,7 @@ func (g Ignores) Unknown() (warnings []*ScriptError) {
 		if key.File == "" {
 			key.File = g.main
 		}
-		if !slices.Contains(WarningNames, key.name) {
+		if _, ok := Severities[key.name]; !ok {
 			warnings = append(warnings, Warn("unknown-ignore", key.File, key.Line, "no warning is named "+
 				key.name+", so the comment silences nothing; use the name in brackets"))
 		}

@@ -1,7 +1,7 @@
 // Package lint finds probable mistakes in the syntax trees of a script that has loaded, and in a
 // push or rollback. It changes no result. A rule stays silent unless it is sure what a name refers
 // to, because a warning that is often wrong is worse than none. The rules of type flow follow
-// values through calls and modules; the others read one file at a time. bundle.WarningNames lists
+// values through calls and modules; the others read one file at a time. bundle.Severities lists
 // the warnings.
 package lint
 

@@ -1,0 +1,84 @@
+package bundle
+
+// Severity says what follows from a warning that no comment silences.
+type Severity uint8
+
+// The severities.
+const (
+	// Advice is a probable mistake, or one for which the call fails. It fails check --strict.
+	Advice Severity = iota
+	// Mistake is sure to give wrong data, or to fail a call that was right in an earlier version of
+	// the language. From version 13 on it is an error, so its rule must never apply to right code.
+	Mistake
+	// Note names right code whose meaning a version of the language has changed. It fails nothing.
+	Note
+	// Deleted is the name of a rule that no longer exists. A comment may still have it.
+	Deleted
+)
+
+// Severities has the name of each warning about a script. A name never changes its meaning, since
+// comments and programs refer to it. Its message says what is wrong, and what to change.
+var Severities = map[string]Severity{
+	"decimal-compared": Mistake,
+	"entry-as-key":     Mistake,
+	"ignored-argument": Mistake,
+	"lost-change":      Mistake,
+	"lost-cursor":      Mistake,
+	"misplaced-option": Mistake,
+	"repeated-key":     Mistake,
+	"string-field":     Mistake,
+	"unbounded-remove": Mistake,
+	"unknown-option":   Mistake,
+	"written-nil":      Mistake,
+
+	"caught-error":       Advice,
+	"day-or-weekday":     Advice,
+	"dropped-nulls":      Advice,
+	"empty-index":        Advice,
+	"hidden-rows":        Advice,
+	"ignored-annotation": Advice,
+	"kept-delivery":      Advice,
+	"key-type":           Advice,
+	"late-declaration":   Advice,
+	"logged-cookie":      Advice,
+	"missing-field":      Advice,
+	"moved-webhook":      Advice,
+	"new-argument":       Advice,
+	"not-a-table":        Advice,
+	"not-in-query":       Advice,
+	"not-utf8":           Advice,
+	"old-zones":          Advice,
+	"open-route":         Advice,
+	"optional-nil":       Advice,
+	"partial-index":      Advice,
+	"public-random":      Advice,
+	"repeated-migrate":   Advice,
+	"repeated-rollback":  Advice,
+	"retried-draw":       Advice,
+	"same-name":          Advice,
+	"series-ends":        Advice,
+	"shared-ids":         Advice,
+	"shared-webhook":     Advice,
+	"true-null":          Advice,
+	"unapplied-default":  Advice,
+	"unchecked-types":    Advice,
+	"undeclared-field":   Advice,
+	"undeclared-value":   Advice,
+	"undefined-name":     Advice,
+	"unknown-ignore":     Advice,
+	"unused-collection":  Advice,
+	"unused-nulls":       Advice,
+	"unwritten-field":    Advice,
+	"wait-returns":       Advice,
+	"zone-at-load":       Advice,
+
+	"failing-return": Note,
+	"guarded-query":  Note,
+
+	"nil-bound":      Deleted,
+	"nil-prefix":     Deleted,
+	"optional-bound": Deleted,
+}
+
+// SeverityOf returns the severity of a warning.
+func SeverityOf(w *ScriptError) Severity { return Severities[w.name] }
