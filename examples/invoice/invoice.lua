@@ -25,7 +25,7 @@ return {
       local sum = paid:get() + cents
       if sum >= 2^53 then fail("too_much", "the sum of all payments would not be exact") end
       paid:set(sum)
-      open:set(number, cents < due and due - cents or nil)
+      if cents < due then open:set(number, due - cents) else open:delete(number) end
       return money.text(due - cents)
     end,
   },

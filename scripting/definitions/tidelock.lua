@@ -143,7 +143,7 @@ function v:set(value) end
 
 ---@class tidelock.Rows
 ---@field by? string "key" (default), the declared order, an index, or "scan" for the order of `scan`
----@field prefix? (string|number|boolean)[] values of the index's first fields
+---@field prefix? (string|number|boolean)[] values of the index's first fields; a nil among them fails the call
 ---@field from? string|number|boolean the first key or value, inclusive
 ---@field to? string|number|boolean the last one, inclusive
 ---@field after? string a cursor from `page`; the rows begin behind it
@@ -152,6 +152,7 @@ function v:set(value) end
 ---@field skip? integer rows to skip
 ---@field limit? integer the maximum number of rows
 ---@field reverse? boolean descending order
+---@field all? boolean for `remove` alone: every row
 
 ---@class tidelock.Map<tidelock.V>
 local m = {}
@@ -161,9 +162,9 @@ local m = {}
 ---@return tidelock.V
 function m:get(key) end
 
---- Stores a copy of the value; nil deletes the row.
+--- Stores a copy of the value. It fails for nil and `json.null`; `delete` deletes a row.
 ---@param key tidelock.Key
----@param value tidelock.V|nil
+---@param value tidelock.V
 function m:set(key, value) end
 
 --- Calls `set` for each key of a table without a metatable, in the order of `pairs`.
@@ -236,8 +237,9 @@ function m:pairs(lo, hi, limit) end
 ---@return integer
 function m:count(rows) end
 
---- Deletes the selected rows, and returns their number. A bound that is nil is no bound.
---- It fails for a bound or prefix of a type that no row has there, such as "10" among numbers.
+--- Deletes the selected rows, and returns their number. Deleting every row needs `all = true`.
+--- It fails if a bound, `prefix`, `skip` or `limit` is written as nil, and for a bound or prefix of a
+--- type that no row has there, such as "10" among numbers.
 ---@param rows tidelock.Rows
 ---@return integer
 function m:remove(rows) end

@@ -81,6 +81,7 @@ type namedFields struct {
 type namedField struct {
 	name  Value
 	value node
+	bit   fieldSet
 }
 
 // add adds a field of a constructor, if it is such a field.
@@ -88,7 +89,7 @@ func (r *namedFields) add(key, value node) {
 	isSame := func(f namedField) bool { return Equal(f.name, key.value) }
 	if key.known && key.value.IsString() && !isLong(key.value) && len(r.fields) < maxLinear &&
 		!slices.ContainsFunc(r.fields, isSame) {
-		r.fields = append(r.fields, namedField{key.value, value})
+		r.fields = append(r.fields, namedField{key.value, value, optionBit(key.value)})
 	}
 }
 
@@ -105,7 +106,9 @@ func (r *namedFields) make(f *Frame) Value {
 		field := &r.fields[i]
 		v := field.value.get(f)
 		f.line = r.location.line
-		if !v.IsNil() {
+		if v.IsNil() {
+			made.nils |= field.bit
+		} else {
 			made.entries = append(made.entries, entry{field.name, v})
 		}
 	}

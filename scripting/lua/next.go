@@ -131,7 +131,7 @@ func (f *Frame) Discard(args []Value) {
 func (vm *VM) recycle(t *Table) {
 	if cap(t.list) == 0 && t.slots == nil {
 		clear(t.entries)
-		t.entries = t.entries[:0]
+		t.entries, t.nils = t.entries[:0], 0
 		vm.spare[cap(t.entries)] = t
 	}
 }

@@ -22,7 +22,8 @@ type Table struct {
 	nulls   *Nulls
 	frozen  bool
 	tag     Tag
-	listed  uint8 // the number of items in its constructor, up to 255
+	lastNil uint8    // see EndsInNil
+	nils    fieldSet // see NilField
 
 	deferred bool // it is a Deferred that has not been filled
 }
@@ -103,10 +104,6 @@ func (t *Table) Index(i int) Value {
 // Len returns #t.
 func (t *Table) Len() int { return len(t.list) }
 
-// EndsInNil reports whether t is shorter than the list in its constructor, as {a, nil} is. Scripts
-// cannot observe that.
-func (t *Table) EndsInNil() bool { return len(t.list) < int(t.listed) }
-
 // Meta returns the metatable, or nil.
 func (t *Table) Meta() *Table { return t.meta }
 
@@ -160,6 +157,10 @@ func (t *Table) set(f *Frame, k, v Value) {
 		t.push(f, v)
 		t.moveToList(f)
 		return
+	case i == n:
+		t.noteNil(int(n) + 1)
+	case v.IsNil():
+		t.nils |= optionBit(k)
 	}
 	if k.n == minusZero {
 		k = number(0)

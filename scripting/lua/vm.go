@@ -176,6 +176,15 @@ func (vm *VM) Continue(fn Value, args ...Value) (result Value, err error) {
 	return f.call(fn, 0, len(args), &vm.hostCall), nil
 }
 
+// SecondResult returns the second result of the function of the script that Call or Continue has
+// just run without an error, or nil.
+func (vm *VM) SecondResult() Value {
+	if f := vm.first.next; f != nil && f.resultCount > 1 {
+		return f.results[1]
+	}
+	return Value{}
+}
+
 // Used returns the usage of the last call.
 func (vm *VM) Used() Limits {
 	return Limits{vm.limits.Steps - vm.steps - vm.reserve,

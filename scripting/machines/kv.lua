@@ -1,6 +1,7 @@
 -- kv: a map from keys to values, with times to live, revisions, transactions and locks. It is the
 -- machine that runs when no other is named. The revision of a key is the index of the entry of the
--- log that wrote it last, and 0 if there is no such key. A key may also be an integer.
+-- log that wrote it last, and 0 if there is no such key. A key may also be an integer, and a
+-- number may be sent as text.
 
 local kv = state.map("kv", { expires = true, keep_expiry = false, changes = true })
 local since = state.value("since", 0)                -- the revision of keys from version 1
@@ -14,9 +15,6 @@ local with_nulls = json.with_nulls or function(f) return f end
 local CONDITION = { key = true, revision = true, value = true, lock = true, token = true }
 local WRITE = { op = true, key = true, value = true, ttl_ms = true }
 local MAX_TTL, MAX_PAGE, PAGE_BYTES, MAX_DELETED = 2^42, 10000, 512 * 1024, 5000
-local MAX_COMPARED = 20000
-local STRIPPED = " differs from the expected one only by null or {}, which raft-client, Go clients and " ..
-  "gateways up to 0.5 cannot send; upgrade them, or use a revision as the condition"
 
 local function need(ok, message)
   if not ok then fail("bad_arguments", message) end
@@ -55,41 +53,10 @@ local function same(a, b)
   return a == b or type(a) ~= type(b) and (number(a) or a) == (number(b) or b)
 end
 
--- is_stripped reports whether sent is what a client up to 0.5 makes of a stored value: it drops null
--- from objects, and sends {} as []. It looks at no more than MAX_COMPARED fields, so that a conflict
--- stays within the limit of steps.
-local function is_stripped(stored, sent)
-  local fields = 0
-  local function compare(a, b)
-    if type(a) ~= "table" or type(b) ~= "table" or a == json.null or b == json.null then
-      return a == b or a ~= a and b ~= b
-    end
-    if next(b) == nil and json.encode(b) == "{}" then return false end
-    local length, kept = #a, 0
-    for key, value in pairs(a) do
-      fields = fields + 1
-      if fields > MAX_COMPARED then return false end
-      if value ~= json.null or type(key) == "number" and key >= 1 and key <= length then
-        kept = kept + 1
-        if not compare(value, b[key]) then return false end
-      end
-    end
-    for _ in pairs(b) do
-      kept = kept - 1
-      if kept < 0 then return false end
-    end
-    return true
-  end
-  return type(stored) == "table" and compare(stored, sent)
-end
-
--- expect_value fails unless a key has a value. A stripped one must not pass: a later client sends the
--- same bytes for a value that has since got a null. Package wire knows the end of that message.
+-- expect_value fails unless a key has a value.
 local function expect_value(key, want, names_key)
-  local got = kv:get(key)
-  if same(got, want) then return end
-  local subject = names_key and "the value of " .. key or "the value"
-  fail("conflict", subject .. (is_stripped(got, want) and STRIPPED or " has changed"))
+  if same(kv:get(key), want) then return end
+  fail("conflict", (names_key and "the value of " .. key or "the value") .. " has changed")
 end
 
 local function deadline(ttl_ms) return ctx.time() + integer(ttl_ms, "ttl_ms", 1, MAX_TTL) end
@@ -210,14 +177,14 @@ end
 
 return {
   name = "kv",
-  version = 4,
+  version = 5,
   limits = { steps = 5000000, bytes = 128 * 1024 * 1024 }, -- a write costs twice that of version 1
 
   migrate = function(from) if from == 1 then since:set(ctx.index()) end end,
 
   commands = {
     --- Sets a key, which then has no time to live.
-    ---@param key string
+    ---@param key string|integer
     ---@param value any
     ---@return "OK"
     put = with_nulls(function(key, value)
@@ -236,10 +203,10 @@ return {
     end, { depth = 2 }),
 
     --- Puts a key that expires, or only if it has a revision. Otherwise it fails with conflict.
-    ---@param key string
+    ---@param key string|integer
     ---@param value any
-    ---@param ttl_ms? integer the time to live, in milliseconds
-    ---@param if_revision? integer 0: only if there is no such key
+    ---@param ttl_ms? integer|string the time to live, in milliseconds
+    ---@param if_revision? integer|string 0: only if there is no such key
     ---@return integer # the new revision
     put_with = with_nulls(function(key, value, ttl_ms, if_revision)
       if if_revision ~= nil then expect(key, if_revision) end
@@ -248,9 +215,9 @@ return {
     end),
 
     --- Puts a key that expires at a time, as an export has it. A time in the past deletes the key.
-    ---@param key string
+    ---@param key string|integer
     ---@param value any
-    ---@param expires integer in milliseconds since 1970
+    ---@param expires integer|string in milliseconds since 1970
     ---@return "OK"
     put_until = with_nulls(function(key, value, expires)
       write(key, value)
@@ -259,9 +226,9 @@ return {
     end),
 
     --- Puts a key unless it exists, to import the rows of an earlier state without losing a write.
-    ---@param key string
+    ---@param key string|integer
     ---@param value any
-    ---@param expires? integer in milliseconds since 1970
+    ---@param expires? integer|string in milliseconds since 1970
     ---@return boolean # whether the key was missing
     put_missing = with_nulls(function(key, value, expires)
       if kv:has(key) then return false end
@@ -271,8 +238,8 @@ return {
     end),
 
     --- Gives a key a new time to live, or none.
-    ---@param key string
-    ---@param ttl_ms? integer
+    ---@param key string|integer
+    ---@param ttl_ms? integer|string
     ---@return boolean # whether there is such a key
     set_ttl = function(key, ttl_ms)
       if ttl_ms == nil then return kv:expire(key, nil) end
@@ -280,13 +247,13 @@ return {
     end,
 
     --- Deletes a key.
-    ---@param key string
+    ---@param key string|integer
     ---@return boolean # whether there was something to delete
     del = function(key) return del(key) end,
 
     --- Deletes a key if it has a revision. Otherwise it fails with conflict.
-    ---@param key string
-    ---@param if_revision integer
+    ---@param key string|integer
+    ---@param if_revision integer|string
     ---@return boolean # whether there was something to delete
     del_if = function(key, if_revision)
       expect(key, if_revision)
@@ -304,19 +271,19 @@ return {
     end,
 
     --- Writes new if the value is old; nil stands for no value, on either side.
-    ---@param key string
+    ---@param key string|integer
     ---@param old? any
     ---@param new? any
     ---@return "OK"
     cas = with_nulls(function(key, old, new)
       expect_value(key, old)
-      update(key, new)
+      if new == nil then kv:delete(key) else update(key, new) end
       return "OK"
     end),
 
     --- Adds to a number, from zero. Text that is a number stays text.
-    ---@param key string
-    ---@param by? number
+    ---@param key string|integer
+    ---@param by? number|string
     ---@return number # the sum
     incr = function(key, by)
       by = by or 1
@@ -332,8 +299,8 @@ return {
     end,
 
     --- Makes all writes if all conditions hold. Otherwise it fails with conflict.
-    ---@param conditions? { key?: string, revision?: integer, value?: any, lock?: string, token?: integer }[]
-    ---@param writes { op: "put"|"del", key: string, value?: any, ttl_ms?: integer }[]
+    ---@param conditions? { key?: string|integer, revision?: integer|string, value?: any, lock?: string|integer, token?: integer|string }[]
+    ---@param writes { op: "put"|"del", key: string|integer, value?: any, ttl_ms?: integer|string }[]
     ---@return integer # the revision of the keys that were put
     txn = with_nulls(function(conditions, writes)
       if conditions == nil then conditions = {} end
@@ -346,9 +313,9 @@ return {
     end, { depth = 3 }),
 
     --- Takes a lock for a time, or fails with held. Its owner may repeat the call.
-    ---@param name string
+    ---@param name string|integer
     ---@param owner string what no other client calls itself
-    ---@param ttl_ms integer
+    ---@param ttl_ms integer|string
     ---@return integer # the fencing token, which is higher for each new owner
     lock = function(name, owner, ttl_ms)
       need(type(owner) == "string" and owner ~= "", "owner must be a string that is not empty")
@@ -364,9 +331,9 @@ return {
     end,
 
     --- Keeps a lock for a time from now on, or fails with not_held.
-    ---@param name string
+    ---@param name string|integer
     ---@param owner string
-    ---@param ttl_ms integer
+    ---@param ttl_ms integer|string
     ---@return integer # the fencing token
     renew = function(name, owner, ttl_ms)
       local lock = held(name, owner)
@@ -375,7 +342,7 @@ return {
     end,
 
     --- Releases a lock, or fails with not_held.
-    ---@param name string
+    ---@param name string|integer
     ---@param owner string
     ---@return "OK"
     unlock = function(name, owner)
@@ -387,11 +354,11 @@ return {
 
   queries = {
     --- Returns the value of a key, or nil.
-    ---@param key string
+    ---@param key string|integer
     get = with_nulls(function(key) return kv:get(key) end),
 
     --- Reports whether there is such a key.
-    ---@param key string
+    ---@param key string|integer
     ---@return boolean
     has = function(key) return kv:has(key) end,
 
@@ -400,14 +367,14 @@ return {
     len = function() return kv:len() end,
 
     --- Returns a key with its value, its revision and what is left of its time to live, or nil.
-    ---@param key string
+    ---@param key string|integer
     ---@return { key: string|integer, value: any, revision: integer, ttl_ms?: integer }?
     entry = with_nulls(function(key) return entry(key) end),
 
     --- Returns a page of the entries whose keys begin with a prefix.
     ---@param prefix? string
-    ---@param from? string next of the page before
-    ---@param limit? integer at most 10000 (default 1000)
+    ---@param from? string|integer next of the page before
+    ---@param limit? integer|string at most 10000 (default 1000)
     ---@return { entries: { key: string|integer, value: any, revision: integer, ttl_ms?: integer }[], next?: string }
     list = with_nulls(function(prefix, from, limit)
       local entries, next = page(prefix, from, limit, entry)
@@ -416,8 +383,8 @@ return {
 
     --- Returns a page of the keys that begin with a prefix.
     ---@param prefix? string
-    ---@param from? string next of the page before
-    ---@param limit? integer at most 10000 (default 1000)
+    ---@param from? string|integer next of the page before
+    ---@param limit? integer|string at most 10000 (default 1000)
     ---@return { keys: (string|integer)[], next?: string }
     list_keys = function(prefix, from, limit)
       local keys, next = page(prefix, from, limit, function(key) return key end)
@@ -431,7 +398,7 @@ return {
     range = with_nulls(function(lo, hi, limit) return kv:range(lo, hi, limit) end),
 
     --- Returns who holds a lock, or nil.
-    ---@param name string
+    ---@param name string|integer
     ---@return { owner: string, token: integer, ttl_ms: integer }?
     holder = function(name)
       local lock = locks:get(name)

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -179,50 +178,15 @@ func TestCasAndTxnMatchOnlyTheSameDocument(t *testing.T) {
 	}
 }
 
-// TestConflictNamesAClientThatDropsNulls: only the plain form of the document gets the cause.
-func TestConflictNamesAClientThatDropsNulls(t *testing.T) {
-	documents := []string{
-		`{}`, `[]`, `[1]`, `[1,null]`, `[null]`, `{"a":1}`, `{"a":2}`, `{"a":"1"}`, `{"a":1,"n":null}`,
-		`{"n":null}`, `{"m":null}`, `{"a":{}}`, `{"a":[]}`, `{"a":{"n":null}}`, `{"a":[],"b":{}}`,
-		`{"a":{},"b":{}}`, `{"a":[],"b":[]}`, `[{"@number":"nan"},{}]`, `[{"@number":"nan"},[]]`,
-		`[null,{}]`, `[null,[]]`, `{"@map":[[7,{}]]}`, `{"@map":[[7,[]]]}`, `{"a":false,"n":null}`,
-		`{"a":false}`, `1`,
-	}
-	w := newWarned(t, NewestLanguage, string(NewestKV().Text))
-	exact := func(format string, args ...any) []byte {
-		data, err := jsonvalue.Exact(0).Parse(nil, fmt.Appendf(nil, format, args...))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return data
-	}
-	for _, stored := range documents {
-		w.apply(exact(`["put","k",%s]`, stored), nil)
-		for _, old := range slices.DeleteFunc(slices.Clone(documents), func(d string) bool {
-			return d == stored
-		}) {
-			want := bytes.Equal(jsonvalue.Plain(exact("%s", stored)), exact("%s", old))
-			for _, call := range []string{`["cas","k",%s,2]`, `["txn",[{"key":"k","value":%s}],[]]`} {
-				f := w.apply(exact(call, old), nil).Failure
-				if f == nil || f.Code != "conflict" || strings.Contains(f.Message, "up to 0.5") != want {
-					t.Errorf(call+" against %s: got %v; want the cause: %v", old, stored, f, want)
-				}
-			}
-		}
-	}
-	long := strings.Repeat(",[1]", 100_000)
-	w.apply(exact(`["put","k",[{}%s]]`, long), nil)
-	if f := w.apply(exact(`["cas","k",[[]%s],2]`, long[4:]), nil).Failure; f == nil ||
-		f.Code != "conflict" {
-		t.Errorf("a long document: got %v, want a conflict", f)
-	}
+// TestEarlierKVIsReplaced: its keys keep their values and revisions, also after a rollback.
+func TestEarlierKVIsReplaced(t *testing.T) {
+	replaceKV(t, retired(t, "kv3"), jsonvalue.ExactFrom)
+	replaceKV(t, retired(t, "kv4"), 12)
 }
 
-// TestVersion3OfKVIsReplaced: its keys keep their values and revisions, also after a rollback.
-func TestVersion3OfKVIsReplaced(t *testing.T) {
-	third := retired(t, "kv3")
-	m := machineIn(t, third, jsonvalue.ExactFrom)
-	push, err := EncodePushIn(NewestKV(), sha256.Sum256(third.Text), NewestLanguage)
+func replaceKV(t *testing.T, earlier Source, language uint32) {
+	m := machineIn(t, earlier, language)
+	push, err := EncodePushIn(NewestKV(), sha256.Sum256(earlier.Text), NewestLanguage)
 	if err != nil {
 		t.Fatal(err)
 	}

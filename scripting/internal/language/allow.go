@@ -14,14 +14,22 @@ func (s *interpreter) user() lua.Value {
 	return lua.String(s.User)
 }
 
-// checkAllowed calls allow(user, command, ...) with the decoded arguments. Its steps and memory
-// count for the command.
-func (s *interpreter) checkAllowed(command string) *core.Failure {
+// isGuarded reports whether allow decides on the invoked function.
+func (s *interpreter) isGuarded() bool {
+	if s.kind == script.Query {
+		return s.Rules.GuardedQueries && !s.isRoute
+	}
+	return s.kind == script.Command && !s.IsTimer && !s.isRoute
+}
+
+// checkAllowed calls allow(user, name, ...) with the decoded arguments. Its steps and memory count
+// for the call.
+func (s *interpreter) checkAllowed(name string) *core.Failure {
 	n := len(s.args)
-	all := append(append(s.args, s.user(), lua.String(command)), s.args...)
+	all := append(append(s.args, s.user(), lua.String(name)), s.args...)
 	s.args = all[:n]
 	running := s.running
-	s.running = s.allow // its rows must not depend on the command
+	s.running = s.allow // its rows must not depend on the function
 	v, err := s.vm.Continue(s.allow, all[n:]...)
 	s.running = running
 	switch {
@@ -35,5 +43,5 @@ func (s *interpreter) checkAllowed(command string) *core.Failure {
 		who = "an anonymous client"
 	}
 	return script.Failed(core.CodeForbidden,
-		"the script does not allow "+who+" this call of "+command).Failure
+		"the script does not allow "+who+" this call of "+name).Failure
 }

@@ -85,13 +85,21 @@ const maxAround = 256
 func (s blamer) uncaught(err error) core.Result {
 	result := s.failure(err)
 	if raised, ok := errors.AsType[*lua.Error](err); ok && !raised.Limit {
-		for _, r := range slices.Backward(s.refusals) {
-			if r.is(raised.Value) {
-				return s.refused(r, result.Failure)
-			}
+		if r, ok := s.find(raised.Value); ok {
+			return s.refused(r, result.Failure)
 		}
 	}
 	return result
+}
+
+// find returns the refusal of the running call that has raised a value.
+func (s blamer) find(raised lua.Value) (_ refusal, ok bool) {
+	for _, r := range slices.Backward(s.refusals) {
+		if r.is(raised) {
+			return r, true
+		}
+	}
+	return refusal{}, false
 }
 
 // refused records the refusal that has ended a call with f, and returns what its caller gets.

@@ -366,6 +366,7 @@ func (s *interpreter) get(f *lua.Frame, number int, k lua.Value) lua.Value {
 
 // set is m:set(k, v).
 func (s *interpreter) set(f *lua.Frame, number int, k, v lua.Value) {
+	s.checkStored(f, number, v, "set")
 	if key := s.keyOf(f, k); v.IsNil() {
 		s.write(f, number, key, nil)
 	} else {
@@ -385,6 +386,7 @@ func (s *interpreter) setAll(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.mayWrite(f)
 	f.Charge(items.Places()/8, 0)
 	for k, v := range items.All {
+		s.checkStored(f, number, v, "set_all")
 		s.replace(f, number, s.keyOf(f, k), s.encodedRow(f, number, v))
 	}
 	return nil

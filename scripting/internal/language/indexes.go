@@ -147,7 +147,7 @@ func (s *interpreter) fixFields(f *lua.Frame, c *choice, prefix lua.Value, metho
 		f.Raisef("%s: prefix must be a list of 1 to %d values, none of them nil, for the fields %s",
 			method, most, strings.Join(c.index.Fields, ", "))
 	}
-	s.suspicions.checkPrefix(s, f, t, c.index)
+	s.checkPrefix(f, t, c.index, method)
 	s.key = append(s.key[:0], c.prefix...)
 	for i := range t.Len() {
 		s.key = s.appendField(f, s.key, t.Index(i+1), "the values of prefix")

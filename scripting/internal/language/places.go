@@ -250,7 +250,10 @@ func (s *interpreter) count(f *lua.Frame, args []lua.Value) []lua.Value {
 // of them before it deletes the first.
 func (s *interpreter) remove(f *lua.Frame, args []lua.Value) []lua.Value {
 	s.mayWrite(f)
-	c := s.choose(f, args, "remove")
+	number := s.self(f, args)
+	options := s.fields(f, "remove", lua.Arg(args, 1))
+	s.checkRemoval(f, options)
+	c := s.choiceOf(f, number, options, "remove")
 	if (script.Remover{Script: s.Script}).MayCut(c.n) {
 		remover{s}.cut(f, c)
 		return f.Give(lua.Number(float64(c.n)))

@@ -106,10 +106,12 @@ func (p Program) load(t script.Tracer) (*interpreter, error) {
 	s.Restore = s.restore
 	_, s.TimeZones.Line = p.End()
 	s.FindCompanions()
-	s.findLookups()
 	s.findAccessors()
-	if s.HasAllow = !s.allow.IsNil(); !s.HasAllow { // stores bypass the interpreter
+	if s.HasAllow = !s.allow.IsNil(); !s.HasAllow { // stores and lookups bypass the interpreter
 		s.findStores()
+	}
+	if !s.HasAllow || !s.Rules.GuardedQueries {
+		s.findLookups()
 	}
 	return s, nil
 }

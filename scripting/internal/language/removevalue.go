@@ -46,6 +46,7 @@ func (s remover) removeValue(f *lua.Frame, args []lua.Value) []lua.Value {
 	limit := math.MaxInt
 	if !options.IsNil() {
 		t := s.fields(f, method, options)
+		s.checkNoNil(f, t, method)
 		r.all.back, limit = s.flag(f, t, method, "reverse"), s.amount(f, t, method, "limit", limit)
 		if r.width = s.amount(f, t, method, "width", 0); r.width > maxWidth {
 			f.Raisef("%s: width is %d, at most %d are allowed", method, r.width, maxWidth)

@@ -108,6 +108,7 @@ var (
 	rangeOptions = []string{
 		"by", "from", "to", "open", "skip", "limit", "reverse", "prefix", "after", "through",
 	}
+	removeOptions  = append(slices.Clone(rangeOptions), "all")
 	removalOptions = []string{"reverse", "limit", "width"}
 	requestOptions = []string{
 		"method", "path", "query", "headers", "json", "form", "body", "trailing_slash", "within",
@@ -125,6 +126,9 @@ var optionValues = map[string][]string{
 // optionsOf returns the options of a function or, without its class, of a method. The interpreter
 // accepts no others, and messages list them in this order.
 func optionsOf(function string, r *lua.Rules) []string {
+	if function == "remove" && r.WrittenNils {
+		return removeOptions
+	}
 	switch function {
 	case "range", "keys", "page", "count", "remove":
 		return without(without(rangeOptions, 1, r.Additions8), 2, r.Additions)

@@ -75,16 +75,6 @@ func (s *interpreter) noteOptions(f *lua.Frame, function string, t *lua.Table) {
 	}
 }
 
-// checkPrefix warns of a prefix that was written with more values than it has.
-func (u *suspicions) checkPrefix(s *interpreter, f *lua.Frame, t *lua.Table, x *script.Index) {
-	if n := t.Len(); t.EndsInNil() && n < len(x.Fields) {
-		u.warn(s, "nil-prefix", f.Where(), func() string {
-			return fmt.Sprintf("the prefix has nil for %s, and so selects the rows of every %[1]s; test "+
-				"the value for nil first", x.Fields[n])
-		})
-	}
-}
-
 // checkMiss warns of a key without a row, if the same digits as the other type of key have one.
 func (u *suspicions) checkMiss(s *interpreter, f *lua.Frame, number int, k lua.Value) {
 	if s.Printer != nil && isSampled(&u.misses) {

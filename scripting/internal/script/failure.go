@@ -7,7 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// The codes of failures that the machine reports. A script may use BadArguments and Duplicate too.
+// The codes of failures that the machine reports. Scripts may use those that IsCode accepts.
 const (
 	UnknownCommand = "unknown_command" // the script has no such command
 	UnknownQuery   = "unknown_query"   // the script has no such query
@@ -16,6 +16,7 @@ const (
 	Limit          = "limit"           // too many steps, too much memory, or too deep
 	NoScript       = "no_script"       // the log has not installed a script yet
 	Duplicate      = "duplicate"       // a write would give a unique index two equal rows
+	Returned       = "failed"          // a command has returned nil or false with a message
 )
 
 // The maximum lengths of the code and the message of a failure.

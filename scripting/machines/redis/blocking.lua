@@ -32,7 +32,8 @@
 local db, names, reply, waiters = require "db", require "names", require "reply", require "waiters"
 local tickets, places, ready = waiters.tickets, waiters.places, waiters.ready
 local holders, mortal, scope = waiters.holders, waiters.mortal, names.scope
-local exempt, uncounted = require("room").exempt, require("room").uncounted
+local room = require "room"
+local exempt, uncounted = room.exempt, room.uncounted
 
 local replies = uncounted(state.map("blocked_replies")) -- number -> MessagePack
 local readers = uncounted(state.map("blocked_readers")) -- number -> the tickets that have this reply
@@ -368,7 +369,7 @@ function db.internal.check_served()
     end
   end
   serving:set(nil)
-  ready:remove {}
+  ready:remove(room.ALL)
   waiters.arm()
 end
 
@@ -377,7 +378,7 @@ function blocking.clear(is_rollback)
   local rows, woken = tickets:range(), {}
   for _, row in ipairs(rows) do wake(row[2], woken) end
   abandon_all(rows, math.huge, is_rollback)
-  for _, map in ipairs { ready, holders, mortal } do map:remove {} end
+  for _, map in ipairs { ready, holders, mortal } do map:remove(room.ALL) end
   serving:set(nil)
   waiters.arm()
   scope(0)

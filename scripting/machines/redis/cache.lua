@@ -1,7 +1,8 @@
 -- The texts of scripts. Those of SCRIPT LOAD stay until SCRIPT FLUSH. Those of EVAL are not part of
 -- the size of the machine, so the least recently used are dropped, as in Redis 7.4.
 
-local exempt, uncounted = require("room").exempt, require("room").uncounted
+local room = require "room"
+local exempt, uncounted = room.exempt, room.uncounted
 
 local loaded = state.map("scripts")                       -- SHA-1 -> text
 local cached = uncounted(state.map("cached"))             -- SHA-1 -> text
@@ -75,7 +76,7 @@ end
 
 -- forget_places leaves the state of version 4, which dropped scripts in the order of the queue alone.
 function cache.forget_places()
-  places:remove {}
+  places:remove(room.ALL)
   added:set(nil)
 end
 
@@ -90,13 +91,13 @@ end
 
 local function forget_cached()
   cache.forget_places()
-  cached:remove {}
-  queue:remove {}
+  cached:remove(room.ALL)
+  queue:remove(room.ALL)
   bytes:set(nil)
 end
 
 function cache.flush()
-  loaded:remove {}
+  loaded:remove(room.ALL)
   forget_cached()
 end
 

@@ -107,7 +107,8 @@ end
 -- The caller arms the timer.
 function db.note_expiry(key)
   local at, queue = rows:expires(name_of(key)), waiters.queue(key, "stream")
-  waiters.mortal:set(queue, at and waiters.is_awaited(queue) and { due = at, database = scope(), key = key } or nil)
+  if not at or not waiters.is_awaited(queue) then return waiters.mortal:delete(queue) end
+  waiters.mortal:set(queue, { due = at, database = scope(), key = key })
 end
 
 function keys:get(key) return rows:get(name_of(key)) end

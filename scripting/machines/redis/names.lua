@@ -56,7 +56,8 @@ function names.database(name) return name < MARK and 0 or name:byte(HEAD) end
 
 -- range returns the options that choose the rows of a database.
 function names.range(db)
-  return { from = db > 0 and prefix(db) or nil, to = prefix(db + 1), open = "to" }
+  if db == 0 then return { to = prefix(1), open = "to" } end
+  return { from = prefix(db), to = prefix(db + 1), open = "to" }
 end
 
 -- starts returns how the names begin whose keys begin with a text, in the selected database.

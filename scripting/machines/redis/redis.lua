@@ -1,11 +1,11 @@
--- redis: the commands of Redis 7, for `raft-node --script redis`. See docs/clients/redis.md.
+-- redis: the commands of Redis 7, for `tidelock node --script redis`. See docs/clients/redis.md.
 
 -- Read db.lua for the data and reply.lua for the results, then the file of any type. The named
 -- parameters of a function are the arguments that its command requires. A first parameter that is
 -- called `key` is the only key that a query reads: client tracking relies on that.
 
 if not state.scopes then
-  error("this version of redis needs version 7 of the language: run raft-client cluster upgrade", 0)
+  error("this version of redis needs version 7 of the language: run tidelock cluster upgrade", 0)
 end
 
 local db, names, notify = require "db", require "names", require "notify"
@@ -62,7 +62,7 @@ end
 
 return {
   name = "redis",
-  version = 5,
+  version = 6,
   limits = { steps = 50000000, bytes = 512 * 1024 * 1024 },
   commands = db.commands,
   queries = db.queries,

@@ -151,7 +151,7 @@ local function pop_cells(self, right, count)
   while #cells < count do
     local position, row = outermost(self.map, right)
     while row[1] and #cells < count do cells[#cells + 1] = table.remove(row, right and #row or 1) end
-    self.map:set(position, row[1] and row or nil)
+    if row[1] then self.map:set(position, row) else self.map:delete(position) end
   end
   self.n = self.n - count
   return cells

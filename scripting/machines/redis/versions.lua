@@ -1,7 +1,7 @@
 -- Changes between versions. Version 1 had database 0 alone, and a row for each element. Those forms
 -- are still in use, so only the keys that begin with names.MARK have to move. Version 2 had the same
 -- keys as this one, and no tickets for blocked clients. Version 3 kept the scripts of EVAL for ever.
--- Version 4 dropped the oldest of them, used or not.
+-- Version 4 dropped the oldest of them, used or not. Version 5 has the same data as this one.
 
 local blocking, cache, names = require "blocking", require "cache", require "names"
 local rows = names.rows
@@ -9,6 +9,7 @@ local rows = names.rows
 local versions = {}
 
 function versions.migrate(from)
+  if from >= 5 then return end
   if from < 3 then blocking.clear() end -- a rollback may have skipped its function
   cache.find_places()
   if from > 1 then return end

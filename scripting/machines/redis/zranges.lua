@@ -30,7 +30,9 @@ function by.score(min, max)
 end
 
 function by.lex(min, max)
-  local range = { from = member(min), to = member(max), open = open(min, max) }
+  local from, to, range = member(min), member(max), { skip = 0, open = open(min, max) }
+  if from then range.from = from end
+  if to then range.to = to end
   return (min == "+" or max == "-") and { to = "", open = "to" } or range
 end
 

@@ -81,7 +81,7 @@ func (r *Reply) SetResult(from core.Reply) {
 	case from.Err != nil:
 		r.setError(from.Err)
 	case failure != nil:
-		r.Outcome, r.Code, r.Message = OutcomeFailure, codeOf(failure), failure.Message
+		r.Outcome, r.Code, r.Message = OutcomeFailure, failure.Code, failure.Message
 	}
 }
 

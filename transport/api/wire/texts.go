@@ -13,14 +13,13 @@ import (
 // This file has the texts that nodes and clients of 0.9 send or match, where their formats have no
 // code. They serve beside this version during a rolling upgrade, so these words must not change.
 
-// The machine kv has a special message for a conflict whose condition lacks only a null or a {}.
-// Nodes of 0.9 send that conflict under another code, and their clients restore it, as does
-// Reply.Failure. The other APIs say conflict.
+// Version 4 of the machine kv has a special message for a conflict whose condition lacks only a
+// null or a {}. Nodes of 0.9 send that conflict under another code, which Reply.Failure restores.
 const (
 	codeConflict  = "conflict"
 	codeOldClient = "old_client"
 
-	// strippedEnd ends the message of that conflict; see STRIPPED in scripting/machines/kv.lua.
+	// strippedEnd ends the message of that conflict.
 	strippedEnd = "up to 0.5 cannot send; upgrade them, or use a revision as the condition"
 )
 
@@ -30,14 +29,6 @@ func (r *Reply) Failure() *core.Failure {
 		return &core.Failure{Code: codeConflict, Message: r.Message}
 	}
 	return &core.Failure{Code: r.Code, Message: r.Message}
-}
-
-// codeOf returns the code of a failure in a reply.
-func codeOf(f *core.Failure) string {
-	if f.Code == codeConflict && strings.HasSuffix(f.Message, strippedEnd) {
-		return codeOldClient
-	}
-	return f.Code
 }
 
 // CutNotLeader returns a message without the words of a core.NotLeaderError that names no leader,

@@ -4,7 +4,7 @@ local rows = state.map("rows")
 return {
   name = "records", version = 1,
   commands = {
-    clear = function() rows:remove {} end,
+    clear = function() rows:remove { all = true } end,
     score = function(name, score) rows:set(name, { score = score }) end,
     person = function(id, name, age) rows:set(id, { name = name, age = age }) end,
     with_id = function(id, note, owner) rows:set(id, { id = id, note = note, owner = owner }) end,
