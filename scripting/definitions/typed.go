@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
@@ -20,8 +21,8 @@ type Script struct {
 	Named     []*valuetype.Type // the classes and aliases that the functions use, sorted by name
 	Warnings  []string          // file:line: message, for each of their annotations that is ignored
 
-	// KeepsNulls says that the script uses json.keep_nulls or json.with_nulls, so that an optional
-	// field may also be null.
+	// KeepsNulls says that an optional field of a result may also be null. Before version 13 of the
+	// language, that needs json.keep_nulls or json.with_nulls.
 	KeepsNulls bool
 }
 
@@ -40,7 +41,8 @@ func Typed(name string, text []byte, d core.Description) (Script, error) {
 	if err != nil {
 		return Script{}, err
 	}
-	r := reader{Script: Script{Name: d.Name, Doc: d.Doc, KeepsNulls: usesNulls().Match(text)},
+	keepsNulls := lua.RulesOf(d.Language).WholeDocuments || usesNulls().Match(text)
+	r := reader{Script: Script{Name: d.Name, Doc: d.Doc, KeepsNulls: keepsNulls},
 		main: name, declared: comments.Declare(sources), files: map[string]comments.File{}}
 	for _, source := range sources {
 		r.files[r.fileName(source.Module)] = comments.Split(source.Text)

@@ -78,7 +78,7 @@ func TestEvalReadsTheCollections(t *testing.T) {
 	)
 }
 
-func TestEvalShowsNullsOrWarns(t *testing.T) {
+func TestEvalShowsNulls(t *testing.T) {
 	l := installedIn(t, Source{Name: "nulls.lua", Text: []byte(`local m = state.map("m")
 return { name = "nulls", version = 1, commands = {
   fill = json.with_nulls(function() m:set(1, { a = 1, why = json.null }) end) } }`)},
@@ -91,8 +91,8 @@ return { name = "nulls", version = 1, commands = {
 		`json.with_nulls(function() return m:range() end)()`, `[[1,{"a":1,"why":null}]]`,
 		`json.with_nulls() `+count, `"n=1"`,
 		`json.keep_nulls(m:range())`, `[[1,{"a":1,"why":null}]]`,
-		count, "pass the rows to json.keep_nulls\n\"n=0\"",
-		`m:get(1)`, "pass the rows to json.keep_nulls\n{\"a\":1}",
+		count, `"n=0"`,
+		`m:get(1)`, `{"a":1,"why":null}`,
 	)
 }
 

@@ -139,30 +139,6 @@ func TestConversionKeepsNulls(t *testing.T) {
 	}
 }
 
-func TestStoringNullsElsewhereWarns(t *testing.T) {
-	for statements, isWarned := range map[string]bool{
-		`other:set(1, { row.o })`:                true,
-		`other:set(1, json.keep_nulls(row))`:     false,
-		`row.o.z = nil other:set(1, row)`:        false,
-		`rows:set(1, row) rows:set(2, argument)`: false,
-	} {
-		l, printed := nullsWith(t, statements), &printedLines{}
-		l.UsePrinter(printed)
-		l.expect(`["put","a",{"o":{"z":null}}]`, "null", `["run",{"a":null}]`, "null")
-		got := strings.Join(printed.lines, "\n")
-		if strings.Contains(got, "a value from 'rows' is stored in 'other' without") != isWarned ||
-			!isWarned && got != "" {
-			t.Errorf("%s: printed %q", statements, got)
-		}
-	}
-}
-
-// printedLines is a Printer that keeps all text.
-type printedLines struct{ lines []string }
-
-func (p *printedLines) Accepts(bool) bool { return true }
-func (p *printedLines) Print(o Output)    { p.lines = append(p.lines, o.Text) }
-
 // TestPatchCannotClearAnUndeclaredField: without json.keep_nulls, such a null is dropped instead.
 func TestPatchCannotClearAnUndeclaredField(t *testing.T) {
 	const text = `-- tidelock: check types

@@ -46,7 +46,7 @@ func newTypeTable(s *script.Script, text []byte) *typeTable {
 	}
 	table := &typeTable{{}, {}}
 	parsed := map[string]*valuetype.Type{}
-	keepsNulls := s.Rules.KeptNulls && keepNulls().Match(text)
+	keepsNulls := s.Rules.WholeDocuments || s.Rules.KeptNulls && keepNulls().Match(text)
 	r := newDescriber(s, text)
 	for _, f := range r.describe().Functions {
 		typed, kind, signature := &typedFunction{Function: f}, script.Command, s.Commands[f.Name]

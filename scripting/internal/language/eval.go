@@ -64,7 +64,6 @@ func (s *interpreter) evaluate(f *lua.Frame, args []lua.Value) []lua.Value {
 	if err != nil {
 		f.Raise(lua.String(err.Error()))
 	}
-	defer s.warnOfNull()
 	results := f.Call(chunk)
 	if len(results) == 1 && slices.Contains(s.declared, results[0].Object()) {
 		name := s.Collections[slices.Index(s.declared, results[0].Object())].Name
@@ -104,15 +103,6 @@ func (s *interpreter) refuseUndefined(f *lua.Frame, globals *lua.Table) {
 	f.RawSet(meta, lua.String("__index"), lua.FromNative(read))
 	f.RawSet(meta, lua.String("assigned"), lua.FromTable(assigned)) // so that it counts as held
 	f.Call(s.vm.Global("setmetatable"), lua.FromTable(globals), lua.FromTable(meta))
-}
-
-// warnOfNull tells the user of an Evaluator that a null was left out, unless the code has called
-// json.keep_nulls.
-func (s *interpreter) warnOfNull() {
-	if s.hasLostNull && !s.hasKeptNulls && s.Printer != nil && s.Printer.Accepts(true) {
-		s.Printer.Print(script.Output{Text: "warning: fields that are null were left out; to see " +
-			"them as json.null, pass the rows to json.keep_nulls"})
-	}
 }
 
 // findCollection is state.map(name) and state.value(name) of an Evaluator. They reach a collection

@@ -25,7 +25,7 @@ func (s *interpreter) defineFormats() {
 	s.vm.Fill(json, lua.String("null"), s.null)
 	if s.Rules.Additions {
 		s.vm.Fill(json, lua.String("object"), lua.FromNative(newObject))
-		redislib.Define(s.vm, s.null, s.Rules.MaxString(), blamer{s}.noteMalformed)
+		redislib.Define(s.vm, s.null, s.Rules.MaxString(), s.wholeTable, blamer{s}.noteMalformed)
 	}
 	if s.Rules.KeptJSON {
 		s.vm.Fill(json, lua.String("with_nulls"), lua.FromNative(s.declareNulls))

@@ -21,7 +21,7 @@ func (s *interpreter) decodeJSON(source string) (lua.Value, error) {
 	return s.readJSON(source, jsonOptions{keepsNull: s.seesNulls(s.running)})
 }
 
-// decodeJSONKeepingBig is decodeJSON, but an integer beyond 2^53 becomes its text.
+// decodeJSONKeepingBig is decodeJSON, but a number that would be rounded becomes its text.
 func (s *interpreter) decodeJSONKeepingBig(source string) (lua.Value, error) {
 	return s.readJSON(source, jsonOptions{keepsBig: true, keepsNull: s.seesNulls(s.running)})
 }
@@ -69,7 +69,7 @@ type jsonReader struct {
 }
 
 type jsonOptions struct {
-	keepsBig  bool // an integer beyond 2^53 becomes its text
+	keepsBig  bool // a number that would be rounded becomes its text
 	keepsNull bool // null in an object becomes json.null
 }
 
@@ -100,19 +100,37 @@ func (d *jsonReader) value(depth int) (lua.Value, error) {
 	case 'n':
 		return lua.Value{}, d.Word("null")
 	}
+	return d.number()
+}
+
+func (d *jsonReader) number() (lua.Value, error) {
+	text := d.Rest()
 	if d.s.Rules.WorstCasePrices {
-		steps, _ := numeral.Steps(d.Rest())
+		steps, _ := numeral.Steps(text)
 		if err := d.Spend(1+steps, 0); err != nil {
 			return lua.Value{}, err
 		}
 	}
 	if d.keepsBig {
-		if digits, ok := d.BigInteger(); ok { // a copy, or it would keep the whole text alive
-			return lua.String(strings.Clone(digits)), d.Spend(0, 16+len(digits))
+		if digits, ok := d.BigInteger(); ok {
+			return d.digits(digits)
 		}
 	}
 	n, err := d.Number()
-	return lua.Number(n), err
+	text = text[:len(text)-len(d.Rest())]
+	switch {
+	case err != nil || !d.s.Rules.WholeDocuments || !value.HasTooManyDigits(text):
+		return lua.Number(n), err
+	case d.keepsBig:
+		return d.digits(text)
+	}
+	return lua.Value{}, fmt.Errorf(`the number %.40s has more than %d significant digits; read it as `+
+		`text with the option big = "string"`, text, value.MaxDigits)
+}
+
+// digits returns a number as a string. That is a copy, or it would keep the whole text alive.
+func (d *jsonReader) digits(number string) (lua.Value, error) {
+	return lua.String(strings.Clone(number)), d.Spend(0, 16+len(number))
 }
 
 func (d *jsonReader) array(depth int) (lua.Value, error) {

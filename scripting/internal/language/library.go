@@ -146,8 +146,8 @@ func (c *libraryCall) encode(f *lua.Frame, args []lua.Value) []byte {
 	if len(args) > 0 && args[0] == c.library {
 		f.Raisef("call %s with a dot, not with a colon", c.name)
 	}
-	s.isPlain, s.largeSize = true, maxLibraryBytes
-	defer func() { s.isPlain, s.largeSize = false, 0 }() // after an exceeded limit too
+	s.isPlain, s.skipsNulls, s.largeSize = true, true, maxLibraryBytes
+	defer func() { s.isPlain, s.skipsNulls, s.largeSize = false, false, 0 }() // after a limit too
 	buf := value.AppendArray(s.Buf[:0], len(args))
 	for i, v := range args {
 		var err error

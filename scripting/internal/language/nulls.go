@@ -2,7 +2,6 @@ package language
 
 import (
 	"bytes"
-	"fmt"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
@@ -10,17 +9,17 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 )
 
-// This file has what lua.Rules.KeptNulls adds. A decoded object remembers its members that are
-// null, with the collection that it was read from. Only a write to that collection and
-// json.keep_nulls bring them back, so results, events and requests are as in version 10.
+// A decoded object remembers its members that are null, and encoding writes them again. Without
+// lua.Rules.WholeDocuments it does so only in a row of the collection that the object was read from.
 
 // nullState is the part of an interpreter for remembered nulls. Its numbers are from originOf.
 type nullState struct {
-	source  int // of the row that is being decoded, or zero
-	target  int // of the row that is being encoded, or zero
-	dropped int // of nulls that this row has lost, or zero
+	source int // of the row that is being decoded, or zero
+	target int // of the row that is being encoded, or zero
 
-	hasLostNull, hasKeptNulls bool // see warnOfNull
+	// skipsNulls says that options are being encoded, in which a null counts as missing: the
+	// arguments of a library, or the query and headers of a request.
+	skipsNulls bool
 }
 
 // originOf returns lua.Nulls.Origin for the rows of a collection. Zero stands for all else.
@@ -48,29 +47,35 @@ func (s *interpreter) eachNull(t *lua.Table) func(yield func(lua.Value) bool) {
 	}
 }
 
-// encodedRow is encoded for a row of a collection, which gets back the nulls that it had.
+// encodedRow is encoded for a row of a collection.
 func (s *interpreter) encodedRow(f *lua.Frame, number int, v lua.Value) []byte {
-	s.dropped = 0
-	row := s.encodedInto(f, originOf(number), v)
-	if s.dropped != 0 {
-		s.suspicions.warn(s, "dropped-nulls", f.Where(), func() string {
-			return fmt.Sprintf("a value from '%s' is stored in '%s' without its fields that are null; "+
-				"to keep them, store json.keep_nulls(value)", s.Collections[s.dropped-1].Name,
-				s.Collections[number].Name)
-		})
-	}
-	return row
+	return s.encodedInto(f, originOf(number), v)
 }
 
-// withNulls returns what encodeTable writes into a row for a table with Nulls: the table, or a copy
-// with json.null. A null then costs what any field does, and only the slots of removed keys cost
-// more.
-func (s *interpreter) withNulls(t *lua.Table) (*lua.Table, error) {
-	nulls := t.Nulls()
-	if nulls.Origin != s.target {
-		s.noteDropped(t)
-		return t, nil
+// writesNulls reports whether an encoding has the nulls that a table remembers.
+func (s *interpreter) writesNulls(t *lua.Table) bool {
+	if s.Rules.WholeDocuments {
+		return !s.skipsNulls && t.Meta() == nil
 	}
+	return s.target != 0 && t.Nulls().Origin == s.target && t.Meta() == nil
+}
+
+// wholeTable returns the table that cjson and cmsgpack encode in place of t.
+func (s *interpreter) wholeTable(f *lua.Frame, t *lua.Table) *lua.Table {
+	if t.Nulls() == nil || !s.writesNulls(t) {
+		return t
+	}
+	f.Charge(2*(t.Places()+t.Nulls().Names.Places()), 0)
+	whole, err := s.withNulls(t)
+	if err != nil {
+		s.raise(f, "", err)
+	}
+	return whole
+}
+
+// withNulls returns a copy of a table with Nulls, in which those are json.null. A null then costs
+// what any field does, and only the slots of removed keys cost more.
+func (s *interpreter) withNulls(t *lua.Table) (*lua.Table, error) {
 	for k := range t.All {
 		if k.IsString() && len(k.Text()) > value.MaxKey { // encodeMap refuses it, without hashing it
 			return t, nil
@@ -84,21 +89,7 @@ func (s *interpreter) withNulls(t *lua.Table) (*lua.Table, error) {
 	for k := range s.eachNull(t) {
 		s.vm.Fill(whole, k, s.null)
 	}
-	return whole, s.spend((t.Places()+nulls.Names.Places()-whole.Count())/8, 0)
-}
-
-// maxNoted is the number of slots of Nulls.Names that noteDropped examines, which no call pays for.
-const maxNoted = 64
-
-// noteDropped records that a table from another collection is stored without its nulls.
-func (s *interpreter) noteDropped(t *lua.Table) {
-	nulls := t.Nulls()
-	for i := 0; i < min(nulls.Names.Places(), maxNoted) && nulls.Origin != 0; i++ {
-		if _, v := nulls.Names.Place(i); !v.IsNil() {
-			s.dropped = nulls.Origin
-			return
-		}
-	}
+	return whole, s.spend((t.Places()+t.Nulls().Names.Places()-whole.Count())/8, 0)
 }
 
 // differOnlyInNulls reports whether the running converter cannot tell two rows apart.
@@ -109,7 +100,6 @@ func (s *interpreter) differOnlyInNulls(a, b string) bool {
 
 // keepNulls is json.keep_nulls(v).
 func (s *interpreter) keepNulls(f *lua.Frame, args []lua.Value) []lua.Value {
-	s.hasKeptNulls = true
 	return f.Give(s.copyWithNulls(f, lua.Arg(args, 0), 0))
 }
 

@@ -62,7 +62,6 @@ func (s *interpreter) unusedNulls() (warnings []*bundle.ScriptError) {
 // keepsNull reports whether decode makes json.null of nil in a map with depth tables around it.
 func (s *interpreter) keepsNull(depth int) bool {
 	least, ok := s.nulls[s.running]
-	s.hasLostNull = s.hasLostNull || !ok
 	return ok && (!s.inArguments || depth+1 >= least)
 }
 

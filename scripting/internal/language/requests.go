@@ -63,6 +63,8 @@ func (s *interpreter) partOf(f *lua.Frame, option string, v lua.Value) (value.To
 	if v.Kind() != lua.KindTable {
 		f.Raisef("request: %s must be a table, not a %s", option, v.TypeName())
 	}
+	s.skipsNulls = true
+	defer func() { s.skipsNulls = false }() // after a limit too
 	encoded, err := s.encodeFor(f, false, s.Buf[:0], v)
 	if err != nil {
 		s.raise(f, "request: "+option+": ", err)

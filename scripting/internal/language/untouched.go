@@ -27,6 +27,7 @@ type measures struct {
 	height             int // levels of tables
 
 	hasEmpty, hasEmptyMap bool
+	hasNull               bool // one that a table would only remember
 }
 
 // measure adds the measures of a stored value. It returns false if decoding and encoding might
@@ -50,7 +51,11 @@ func (s *interpreter) measureNext(m *measures, r *value.Reader, depth int, withi
 	case err != nil:
 		return false
 	case t.Kind == value.Nil:
-		return within == value.Array || within == value.Map && s.seesNulls(s.running)
+		if within == value.Map && !s.seesNulls(s.running) {
+			m.hasNull = true
+			return s.Rules.WholeDocuments
+		}
+		return within != value.Nil
 	case t.Kind == value.String:
 		s.measureText(m, len(t.Bytes))
 	case t.Kind == value.Array:
@@ -118,7 +123,7 @@ func (s *interpreter) encodeUntouched(dst []byte, v lua.Value, depth int) (_ []b
 	}
 	m, size := u.measures()
 	if depth+m.height > s.maxDepth() || len(dst)+size > s.maxSize() ||
-		m.hasEmptyMap && !s.keepsObjects() ||
+		m.hasEmptyMap && !s.keepsObjects() || m.hasNull && s.skipsNulls ||
 		!s.vm.TakeIfLeft(m.encoding.steps, m.encoding.bytes) {
 		return nil, false
 	}

@@ -19,6 +19,7 @@ const (
 type packer struct {
 	output
 	nesting
+	*library
 }
 
 // packValues is cmsgpack.pack(value, …).
@@ -26,7 +27,7 @@ func (l *library) packValues(f *lua.Frame, args []lua.Value) []lua.Value {
 	if len(args) == 0 {
 		f.BadArgument(0, "MessagePack pack needs input.")
 	}
-	p := packer{output: l.newOutput(f)}
+	p := packer{output: l.newOutput(f), library: l}
 	for _, v := range args {
 		p.value(v)
 	}
@@ -46,7 +47,7 @@ func (p *packer) value(v lua.Value) {
 		p.buf = msgpack.AppendBool(p.buf, v.Truth())
 	case v.Kind() == lua.KindTable && p.depth < maxPacked:
 		p.enter(p.f)
-		p.table(v.Table())
+		p.table(p.whole(p.f, v.Table()))
 		p.leave()
 	default:
 		p.buf = msgpack.AppendNil(p.buf)

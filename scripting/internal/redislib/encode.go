@@ -54,7 +54,7 @@ func (s settings) integer(name string, fallback, least, most int) int {
 type encoder struct {
 	output
 	nesting
-	null                    lua.Value
+	*library
 	invalidNumbers          lua.Value // false: an error; true: inf and nan; a string: null
 	maxDepth, precision     int
 	sparseRatio, sparseSafe int
@@ -65,7 +65,7 @@ type encoder struct {
 func (l *library) encodeJSON(f *lua.Frame, args []lua.Value) []lua.Value {
 	v, s := f.Any(args, 0), settingsArg(f, args)
 	e := encoder{
-		output: l.newOutput(f), null: l.null,
+		output: l.newOutput(f), library: l,
 		invalidNumbers: s.get("invalid_numbers", lua.Bool(false)),
 		maxDepth:       s.integer("max_depth", maxDepth, 1, maxDepth),
 		precision:      s.integer("precision", maxPrecision, 1, maxPrecision),
@@ -91,7 +91,7 @@ func (e *encoder) value(v lua.Value) {
 	case v.Kind() == lua.KindBool:
 		e.write(strconv.FormatBool(v.Truth()))
 	case v.Kind() == lua.KindTable:
-		e.table(v)
+		e.table(lua.FromTable(e.whole(e.f, v.Table())))
 	case v.IsNil() || v == e.null:
 		e.write("null")
 	default:

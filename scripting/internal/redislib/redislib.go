@@ -30,13 +30,15 @@ const (
 )
 
 // Define defines the libraries in a VM. null is the value of cjson.null, and maxString the length
-// of the longest string that a function makes. A decoder calls onMalformed before it raises an
-// error that contains problem, for data that it cannot read.
+// of the longest string that a function makes. An encoder writes what whole returns for a table. A
+// decoder calls onMalformed before it raises an error that contains problem, for data that it cannot
+// read.
 func Define(
 	vm *lua.VM, null lua.Value, maxString int,
+	whole func(f *lua.Frame, t *lua.Table) *lua.Table,
 	onMalformed func(f *lua.Frame, function, problem string),
 ) {
-	l := &library{null, maxString, onMalformed}
+	l := &library{null, maxString, whole, onMalformed}
 	cjson := vm.Library(map[string]lua.Native{"encode": l.encodeJSON, "decode": l.decodeJSON})
 	vm.Fill(cjson, lua.String("null"), null)
 	vm.Define("cjson", lua.FromTable(cjson))
@@ -54,6 +56,7 @@ type library struct {
 	null      lua.Value
 	maxString int
 
+	whole       func(f *lua.Frame, t *lua.Table) *lua.Table
 	onMalformed func(f *lua.Frame, function, problem string)
 }
 

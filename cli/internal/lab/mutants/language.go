@@ -29,7 +29,7 @@ var language = []Mutant{
 		Parts: "random", Rule: "secrets",
 	}, {
 		Name: "remembered nulls are written into every map", File: "scripting/internal/language/nulls.go",
-		Old: "if nulls.Origin != s.target {", New: "if false {",
+		Old: " && t.Nulls().Origin == s.target", New: "",
 		Test: "TestRewrittenRowKeepsItsNulls", Package: behaviour,
 	}, {
 		Name: "remembered nulls reach the result after a write",

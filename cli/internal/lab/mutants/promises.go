@@ -26,8 +26,8 @@ var promises = []Mutant{
 	}, {
 		Name: "documents: a row that is stored back loses its nulls",
 		File: "scripting/internal/language/nulls.go", Parts: "documents", Rule: "kept nulls",
-		Old: "if nulls.Origin != s.target {",
-		New: "if nulls.Origin != 0 {",
+		Old: "return !s.skipsNulls && t.Meta() == nil",
+		New: "return !s.skipsNulls && t.Meta() == nil && s.target == 0",
 	}, {
 		Name: "order: a batch does not wait for the command that it names",
 		File: "transport/api/httpapi/batch.go", Parts: "ordered", Rule: "order",
