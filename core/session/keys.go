@@ -69,15 +69,16 @@ func (m *Machine) Keys() int { return len(m.keys.queue) }
 
 // key is a key with the command that it was first used for.
 type key struct {
-	name    core.CommandKey
-	index   core.Index // of the entry
-	time    int64      // of the entry
-	command hash
-	claims  claimsHash
-	pending bool  // the command is staged and has no result yet
-	staged  int32 // while pending, its index in largeResults
-	result  core.Result
-	digest  uint64 // zero while pending
+	name      core.CommandKey
+	index     core.Index // of the entry
+	time      int64      // of the entry
+	command   hash
+	claims    claimsHash
+	pending   bool  // the command is staged and has no result yet
+	isOfRoute bool  // while pending; see routes.go
+	staged    int32 // while pending, its index in largeResults
+	result    core.Result
+	digest    uint64 // zero while pending
 }
 
 // hash is the beginning of a SHA-256.
@@ -96,11 +97,11 @@ func newKeyTable() keyTable {
 func (m *Machine) applyKeyed(
 	dst []core.Result, e *core.Entry, h Header, command []byte, from sender,
 ) ([]core.Result, error) {
-	user := from.user
+	user, sum := from.user, identityOf(&h, command, &from)
 	if user != "" {
 		h.Key.User = from.owner() // regardless of the user that the client named
 	}
-	t, name, sum := &m.keys, h.Key, hashOf(command)
+	t, name := &m.keys, h.Key
 	k, isNewBlock := t.byName[name], !t.inNewestBlock(e.Index)
 	needsSizes := isNewBlock || m.hasShares && len(t.large.staged) > 0
 	if k != nil && k.pending || k == nil && needsSizes {
@@ -142,7 +143,7 @@ func (m *Machine) applyKeyed(
 	k = &key{name: name, index: e.Index, time: e.Time, command: sum, pending: true}
 	k.claims = from.claims.recorded
 	to := target{index: len(dst), key: k, staged: t.large.stage(), room: MaxValueBytes}
-	k.staged = to.staged
+	k.staged, k.isOfRoute = to.staged, from.claims.isOfRoute
 	if charged != "" {
 		to.room = int32(max(smallResult, (m.most.keyBytes-t.bytes)/2))
 	}
@@ -158,7 +159,7 @@ func (m *Machine) applyKeyed(
 // setKeyResult records the result of a staged command with a key. One result must not take the
 // reserve of all other users.
 func (m *Machine) setKeyResult(to *target, r core.Result) {
-	if m.bound.hasRefused(r.Failure) {
+	if m.bound.hasRefused(r.Failure) || to.key.isOfRoute && isTransient(r.Failure) {
 		r = failure(codeWaits, "")
 	}
 	if len(r.Value) > int(to.room) {

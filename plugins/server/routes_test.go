@@ -59,9 +59,11 @@ func withRoutes(t *testing.T) Config {
 	must(0, os.WriteFile(script, hooked(1, "pay", "").Text, 0o600))
 	must(0, os.WriteFile(secret, []byte(hookSecret), 0o600))
 	return Config{
-		Machine:  Plugin{Options: map[string]string{"script": script}},
-		Routes:   Routes{Listen: "127.0.0.1:0", Rate: RouteRate{Host: -1}},
-		Webhooks: map[string]Webhook{"pay": {Scheme: "body", Header: "x-mac", SecretFile: secret}},
+		Machine: Plugin{Options: map[string]string{"script": script}},
+		Routes:  Routes{Listen: "127.0.0.1:0", Rate: RouteRate{Host: -1}},
+		Webhooks: map[string]Webhook{
+			"pay": {Scheme: "body", Header: "x-mac", IDHeader: "none", SecretFile: secret},
+		},
 	}
 }
 

@@ -97,6 +97,9 @@ func (s *suite) toRequest(table *reserved.RouteTable, line, options lua.Value) (
 		return c, unrouted(allow)
 	case len(r.Body) > m.MaxBody():
 		return c, fmt.Errorf("%w: %s accepts at most %d bytes", errLargeBody, m.Pattern, m.MaxBody())
+	case m.TakesKeys() && r.Header != nil && r.Header("idempotency-key") != "":
+		return c, errors.New("only a node keeps idempotency keys, and a test has none; leave the " +
+			"header out")
 	case m.Webhook == "" && r.Delivery != "":
 		return c, fmt.Errorf("%s has no webhook, so a request has no id", m.Pattern)
 	case m.Webhook != "" && (r.Delivery == "" || len(r.Delivery) > reserved.MaxDeliveryID):

@@ -99,6 +99,12 @@ func newRouteSpec(
 // IsQuery reports whether the method is GET, HEAD or OPTIONS.
 func (r *RouteSpec) IsQuery() bool { return r.method < queryMethods }
 
+// TakesKeys reports whether a node applies a request with the header Idempotency-Key once. A
+// webhook has the ids of its deliveries instead, and a route that lists the header handles it.
+func (r *RouteSpec) TakesKeys() bool {
+	return !r.IsQuery() && r.Webhook == "" && !slices.Contains(r.Headers, "idempotency-key")
+}
+
 // MaxBody returns the size in bytes of the largest body that a node accepts for the route.
 func (r *RouteSpec) MaxBody() int {
 	if r.Webhook != "" {

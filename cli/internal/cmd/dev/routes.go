@@ -34,6 +34,8 @@ func (s *shell) sendRequest(ctx context.Context, args []string) error {
 		return exit.Usagef("the routes of this path have the methods %s", allow)
 	case m.Webhook != "" && r.Delivery == "":
 		return exit.Usagef("%s has a webhook; add the id of the delivery, as in id=evt_1", m.Pattern)
+	case m.TakesKeys() && r.Header("idempotency-key") != "":
+		return exit.Usagef("only the port for routes takes an idempotency key; send the request there")
 	case !m.IsQuery():
 		if kind, err = core.RequestCommand, s.mayWrite(); err != nil {
 			return err

@@ -67,7 +67,8 @@ func (a *application) configureWebhook(_ *whole.World, c *server.Config) {
 	}
 	if !h.lacksWebhook {
 		c.Webhooks["tally"] = server.Webhook{
-			Scheme: "body", Header: "x-mac", SecretFile: a.secretFile(h), Machines: []string{"*"},
+			Scheme: "body", Header: "x-mac", IDHeader: "none", SecretFile: a.secretFile(h),
+			Machines: []string{"*"},
 		}
 	}
 	if h.routesTo != "" {

@@ -70,7 +70,7 @@ func (b *biller) file(t *testing.T, name, text string) string {
 func (b *biller) config(t *testing.T, cluster string) string {
 	return b.file(t, "config.ini", fmt.Sprintf(
 		"[service.bank]\nurl = %s/%s?%s\nheaders_file = %s\nsecret_file = %s\n"+
-			"[webhook.bank]\nscheme = body\nheader = x-signature\nsecret_file = %s\n",
+			"[webhook.bank]\nscheme = body\nheader = x-signature\nid_header = none\nsecret_file = %s\n",
 		b.url, urlSecret, cluster, b.file(t, "headers", "X-Key: "+headerSecret),
 		b.file(t, "sign", "whsec_"+signingSecret), b.file(t, "hook", webhookSecret)))
 }

@@ -144,7 +144,7 @@ func (w *World) OpenRoutes(c *server.Config, machine string) {
 		for _, scheme := range rules.Schemes() {
 			hook := server.Webhook{Scheme: scheme, SecretFile: secret, Machines: []string{"*"}}
 			if scheme == "body" {
-				hook.Header, hook.Encoding = rules.SignatureHeader, "hex"
+				hook.Header, hook.Encoding, hook.IDHeader = rules.SignatureHeader, "hex", "none"
 			}
 			c.Webhooks[scheme] = hook
 		}

@@ -13,22 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-func TestDroppedDeliveryReachesItsWebhook(t *testing.T) {
-	var log strings.Builder
-	s := newStub(t, Config{})
-	s.node.Log = slog.New(slog.NewTextHandler(&log, nil))
-	_, mac := s.addWebhook("pay")
-	s.want(204, "POST /hook", nil, "X-Mac", mac, "X-GitHub-Delivery", "a")
-	s.reply.Result.Value = value.AppendNil(nil)
-	s.want(200, "POST /hook", nil, "X-Mac", mac, "X-GitHub-Delivery", "a")
-	s.want(200, "POST /hook", nil, "X-Mac", mac, "X-GitHub-Delivery", "b")
-	got := log.String()
-	if strings.Count(got, "WARN") != 1 || !strings.Contains(got, "id_header=x-github-delivery id=b") {
-		t.Errorf("got the log %s", got)
-	}
-}
-
-func TestOnlyAWebhookStatesHowLongItKeepsKeys(t *testing.T) {
+func TestWebhookStatesHowLongItKeepsKeys(t *testing.T) {
 	s := newStub(t, Config{})
 	_, mac := s.addWebhook("pay")
 	h := s.want(204, "POST /hook", nil, "X-Mac", mac, "Idempotency-Key", "k")
@@ -37,7 +22,7 @@ func TestOnlyAWebhookStatesHowLongItKeepsKeys(t *testing.T) {
 	}
 	h = s.want(404, "POST /no/such/route", nil, "Idempotency-Key", "k")
 	if got := h.Get("Raft-Keeps-Keys"); got != "" {
-		t.Errorf("got %q without a webhook, want none", got)
+		t.Errorf("got %q without a route, want none", got)
 	}
 }
 

@@ -258,9 +258,9 @@ func (x *exchange) recordDelivery(r *reserved.RouteResponse, f *refusal) {
 			x.hook.RecordTooLarge(x.request.Header)
 		}
 	case f == nil && r.IsRepeated:
-		x.hook.RecordRepeated(d, x.request.Header, x.body)
-	case f == nil && status < http.StatusBadRequest: // another status may be that of a failure
-		x.hook.RecordApplied(d, x.request.Header, x.body)
+		x.hook.RecordRepeated(d, x.body)
+	case f == nil && status < http.StatusMultipleChoices:
+		x.hook.RecordApplied(d, x.body)
 		x.hook.RecordResponse(status, "")
 	case f == nil:
 		x.hook.RecordResponse(status, fmt.Sprintf("status %d from %s of the machine %s", status,
@@ -290,6 +290,11 @@ func (x *exchange) submit(
 	r.Data = m.Encode(reserved.RouteRequest{
 		Query: x.request.URL.RawQuery, Body: x.body, Header: x.header, Delivery: delivery,
 	})
+	if x.request.Header[api.KeyName] != nil && m.TakesKeys() {
+		if f := x.addKey(&r); f != nil {
+			return none, f
+		}
+	}
 	defer x.link.addWorking(-1)
 	if !x.link.addWorking(1) {
 		return none, noSlot()
@@ -298,6 +303,9 @@ func (x *exchange) submit(
 		api.Retry{NoLeader: true, Reserve: attemptTime, Timeout: api.DefaultTimeout})
 	if lacksRoom(err) {
 		return none, notServed(err)
+	}
+	if f := x.keyRefusal(err); f != nil {
+		return none, f
 	}
 	switch response, err := reserved.DecodeResponse(reply.Result.Value, err); {
 	case err == nil:
@@ -345,9 +353,7 @@ func (x *exchange) write(r *reserved.RouteResponse) {
 	for _, pair := range r.Headers {
 		h.Add(pair[0], pair[1])
 	}
-	if x.hook != nil && x.request.Header[api.KeyName] != nil { // other routes keep no keys
-		h.Set("Raft-Keeps-Keys", strconv.Itoa(reserved.DeliverySeconds))
-	}
+	x.stateKeyTime(h)
 	x.server.origins.share(h, x.request, x.route)
 	markOwnPage(h, x.request)
 	if r.Status != http.StatusNoContent && r.Status != http.StatusNotModified {

@@ -29,6 +29,8 @@ const (
 	unavailable
 	unknownOutcome
 	replyLost
+	keyReused
+	keyForgotten
 )
 
 // reasons has the status and the code of each reason.
@@ -49,6 +51,8 @@ var reasons = [...]struct {
 	unavailable:    {http.StatusServiceUnavailable, "unavailable", false},
 	unknownOutcome: {http.StatusGatewayTimeout, "timeout", false},
 	replyLost:      {http.StatusInternalServerError, "reply_lost", false},
+	keyReused:      {http.StatusUnprocessableEntity, "key_reused", false},
+	keyForgotten:   {http.StatusConflict, "key_forgotten", false},
 }
 
 // refusal is an answer of the node. Strangers read its message, so that says nothing about the

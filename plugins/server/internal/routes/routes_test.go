@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -171,7 +172,7 @@ func TestCommandWithCredentialsNeedsARecentTable(t *testing.T) {
 // addWebhook adds a webhook whose secret is its name, and returns its signature of an empty body.
 func (s *stub) addWebhook(name string) (*webhook.Webhook, string) {
 	c := webhook.Config{Scheme: "body", Header: "x-mac", SecretFile: filepath.Join(s.t.TempDir(), "k")}
-	c.IDHeader = s.idHeader
+	c.IDHeader = cmp.Or(s.idHeader, "none")
 	must(0, os.WriteFile(c.SecretFile, []byte(name), 0o600))
 	s.node.Webhooks[name] = must(webhook.New(name, c, s, s.node.Log))
 	s.accounts[name] = &core.Credentials{User: access.WebhookAccount(name)}

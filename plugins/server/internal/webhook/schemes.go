@@ -160,7 +160,7 @@ func parseBody(config *Config, h http.Header) (c claim, ok bool) {
 		c.add(decode(text))
 	}
 	c.id = hashOf
-	if config.IDHeader != "" {
+	if config.hasIDHeader() {
 		c.id = func([]byte) string { return h.Get(config.IDHeader) }
 	}
 	return c, header != ""

@@ -47,7 +47,7 @@ func TestIDComesFromTheConfiguredHeader(t *testing.T) {
 	}
 	for _, c := range []Config{
 		{Scheme: schemeStripe, IDHeader: "x-id"}, {Scheme: schemeBody, Header: "a", IDHeader: "x id"},
-		{Scheme: schemeBody, Header: "x-mac", IDHeader: "X-Mac"},
+		{Scheme: schemeBody, Header: "x-mac", IDHeader: "X-Mac"}, {Scheme: schemeBody, Header: "x-mac"},
 	} {
 		c.SecretFile = "file"
 		if err := c.validate(); err == nil || !strings.HasPrefix(err.Error(), "id_header") {
@@ -56,36 +56,11 @@ func TestIDComesFromTheConfiguredHeader(t *testing.T) {
 	}
 }
 
-func TestEqualBodyWithAnotherIDIsLogged(t *testing.T) {
-	w, now := open(t, schemeBody, "key")
-	log, d := logged(w), Delivery{Machine: "default", Route: "POST /a", ID: "hash"}
-	repeat := func(want string, h http.Header) {
-		t.Helper()
-		log.Reset()
-		w.RecordRepeated(d, h, nil)
-		if got := log.String(); !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("%v: got %q, want %q", h, got, want)
-		}
-	}
-	shopify := func(event, attempt string) http.Header {
-		return http.Header{"X-Shopify-Event-Id": {event}, "X-Shopify-Webhook-Id": {attempt}}
-	}
-	repeat("", http.Header{"X-Request-Id": {"of a proxy"}})
-	repeat("an event may be lost", shopify("a", "1"))
-	w.RecordApplied(d, shopify("a", "1"), nil)
-	repeat("", shopify("a", "2"))
-	repeat("id_header=x-shopify-event-id id=b count=1", shopify("b", "3"))
-	repeat("", shopify("c", "4"))
-	now.passed += lossTime
-	repeat("id=d count=3", shopify("d", "5"))
-	w.config.IDHeader, d.ID, now.passed = "x-shopify-event-id", "e", time.Hour
-	repeat("", shopify("e", "6"))
-}
-
 func TestAppliedDeliveriesAreForgotten(t *testing.T) {
 	w, _ := open(t, schemeBody, "key")
+	w.config.IDHeader = "x-id"
 	for i := range 3 * maxApplied {
-		w.RecordApplied(Delivery{ID: fmt.Sprint(i)}, http.Header{"Linear-Delivery": {"a"}}, nil)
+		w.RecordApplied(Delivery{ID: fmt.Sprint(i)}, nil)
 	}
 	if got := len(w.repeats.newer) + len(w.repeats.old); got != 2*maxApplied {
 		t.Errorf("got %d deliveries, want %d", got, 2*maxApplied)

@@ -74,7 +74,7 @@ func (w *Webhook) RecordTooLarge(h http.Header) {
 }
 
 // RecordResponse notes the response to a request whose signature has matched. reason describes a
-// status of 400 or more. It warns of the status 503.
+// status of 300 or more. It warns of the status 503.
 func (w *Webhook) RecordResponse(status int, reason string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -85,7 +85,7 @@ func (w *Webhook) RecordResponse(status int, reason string) {
 	switch {
 	case status == http.StatusTooManyRequests:
 		w.refused.add(w.clock.Now(), reason, rateTime)
-	case status >= http.StatusBadRequest:
+	case status >= http.StatusMultipleChoices:
 		w.refused.add(w.clock.Now(), reason, forgetTime)
 	case w.refused.lasts != rateTime:
 		w.refused = streak{}

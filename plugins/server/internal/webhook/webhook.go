@@ -34,8 +34,13 @@ type Config struct {
 	Header   string // has the signature; required
 	Prefix   string // precedes the signature, such as sha256=; default none
 	Encoding string // of the signature: hex or base64; default hex
-	IDHeader string // has the id of a delivery, which is not signed; default: the hash of the body
+	IDHeader string // has the id of a delivery, which is not signed; required. none: the body's hash
 }
+
+// noIDHeader as Config.IDHeader says that the bodies of two events always differ.
+const noIDHeader = "none"
+
+func (c *Config) hasIDHeader() bool { return c.IDHeader != "" && c.IDHeader != noIDHeader }
 
 // validate checks all but the file.
 func (c Config) validate() error {
@@ -54,6 +59,9 @@ func (c Config) validate() error {
 		return fmt.Errorf("id_header must name a header other than the signature's, got %q", c.IDHeader)
 	case isBody && !reserved.IsHeaderName(c.Header):
 		return fmt.Errorf("header must name the header with the signature, got %q", c.Header)
+	case isBody && c.IDHeader == "":
+		return errors.New("id_header is missing, so two events with equal bodies would count as one; " +
+			"set it to the header with the id of a delivery, or to none if each body has an id")
 	case !slices.Contains([]string{"", "hex", "base64"}, c.Encoding):
 		return fmt.Errorf("encoding must be hex or base64, got %q", c.Encoding)
 	}
@@ -124,7 +132,7 @@ func (w *Webhook) Verify(h http.Header, body []byte) (id string, err error) {
 	switch id = c.id(body); {
 	case id != "" && len(id) <= reserved.MaxDeliveryID:
 		return id, nil
-	case w.config.IDHeader != "":
+	case w.config.hasIDHeader():
 		return "", fmt.Errorf("%w; it is read from the header %s", ErrNoID, w.config.IDHeader)
 	}
 	return "", ErrNoID

@@ -32,7 +32,7 @@ func (c *clock) Wall() int64       { return start*int64(time.Second) + int64(c.p
 func open(t testing.TB, scheme, text string) (*Webhook, *clock) {
 	c := Config{Scheme: scheme, SecretFile: filepath.Join(t.TempDir(), "secret")}
 	if scheme == schemeBody {
-		c.Header, c.Prefix = "x-mac", "sha256="
+		c.Header, c.Prefix, c.IDHeader = "x-mac", "sha256=", noIDHeader
 	}
 	write(t, c.SecretFile, text)
 	now := new(clock)
