@@ -514,7 +514,8 @@ function timer.cancel(id) end
 ---@field run tidelock.Handler answers a request
 ---@field webhook? string the webhook whose signature the node checks
 ---@field headers? string[] the headers that `run` gets besides `content-type`
----@field digest? table<string,boolean> whether `run` gets a header as a digest; default only `authorization`
+---@field digest? table<string,boolean> whether `run` gets a header as a digest; required for `cookie`, and by default true only for `authorization`
+---@field public? boolean `true` says that anybody may call it; required beside `allow`, except for a webhook
 
 -- # Formats
 --

@@ -62,7 +62,7 @@ return { name = "desk", version = 1, commands = commands, internal = internal,
   queries = { count = function() return orders:len() end },
   routes = {
     ["POST /hook"] = { webhook = "shop", run = function(r) orders:set("hook", r.body) end },
-    ["POST /orders/{id}"] = { headers = { "x-item" }, run = function(r)
+    ["POST /orders/{id}"] = { public = true, headers = { "x-item" }, run = function(r)
       orders:set(r.params.id, { item = r.headers["x-item"] })
     end },
   },
@@ -225,7 +225,8 @@ func TestRequestsAreMatchedByTheRoutesOfTheCandidate(t *testing.T) {
 		"3 POST /hook: now fails with no_route")
 	p.differs(p.edited(`headers = { "x-item" },`, ""), 1, "4"+orders+"orders.item",
 		"5"+orders+"orders.item")
-	p.differs(p.edited("routes = {", `routes = { ["POST /orders/new"] = function() end,`), 1,
+	p.differs(p.edited("routes = {", `routes = {
+  ["POST /orders/new"] = { public = true, run = function() end },`), 1,
 		"5"+orders+"orders")
 	r := p.differs(p.edited("{id}", "{key}", "params.id", "params.key"), 1)
 	if slices.ContainsFunc(r.NotRun, func(f string) bool { return strings.HasPrefix(f, "POST") }) {

@@ -13,10 +13,10 @@ import (
 
 func TestHeaderInAnotherFormDiffers(t *testing.T) {
 	const listed = `headers = { "x-item" },`
-	p := newTape(t, tapeSource(t, deskScript, listed, `headers = { "x-item", "cookie" },`),
-		scripting.NewestLanguage)
+	p := newTape(t, tapeSource(t, deskScript, listed,
+		`headers = { "x-item", "cookie" }, digest = { cookie = false },`), scripting.NewestLanguage)
 	p.post("/orders/a", "")
-	p.differs(p.edited(`"cookie" },`, `"cookie" }, digest = { cookie = true },`), 1,
+	p.differs(p.edited("cookie = false", "cookie = true"), 1,
 		"1 POST /orders/{id}: the header cookie")
 	r := p.differs(p.edited(`"cookie" },`, `"cookie", "x-new" },`), 1)
 	if !slices.Equal(r.NewHeaders, []string{"x-new"}) {

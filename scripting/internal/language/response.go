@@ -49,7 +49,6 @@ func (s *interpreter) respond(pattern string, v lua.Value) core.Result {
 	if s.lost != nil {
 		s.addLoss(script.Loss{Place: pattern, Into: "result"})
 	}
-	s.suspicions.checkStatus(s, pattern, r.status)
 	b := value.AppendNumber(value.AppendArray(s.Buf[:0], 3), float64(r.status))
 	b = value.AppendArray(b, 2*len(r.headers))
 	for _, h := range r.headers {

@@ -3,8 +3,10 @@ package language
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
@@ -29,12 +31,15 @@ func (d *definition) routes(v lua.Value) {
 	byPattern := map[string]*reserved.RouteSpec{}
 	d.s.routes = map[string]lua.Value{}
 	for k, v := range t.All {
-		r, run, err := readRoute(k, v, d.s.Rules.HeaderDigests)
+		r, o, err := readRoute(k, v, &d.s.Rules)
 		if err != nil {
 			d.refuse("routes[%q]: %v", shownValue(k), err)
 			continue
 		}
-		all, byPattern[r.Pattern], d.s.routes[r.Pattern] = append(all, r), r, run
+		all, byPattern[r.Pattern], d.s.routes[r.Pattern] = append(all, r), r, o.run
+		if d.s.Rules.ExplicitRoutes {
+			d.checkExplicit(r, &o)
+		}
 	}
 	table, err := reserved.NewRouteTable(all)
 	if err != nil {
@@ -47,39 +52,76 @@ func (d *definition) routes(v lua.Value) {
 	}
 }
 
-// readRoute reads one field of routes.
-func readRoute(k, v lua.Value, hasDigests bool) (_ *reserved.RouteSpec, run lua.Value, err error) {
-	if !k.IsString() {
-		return nil, run, errors.New(`the key must be a pattern like "GET /items/{id}"`)
+// checkExplicit refuses a route that leaves open whether anybody may run it, or whether it gets
+// cookies as they were sent. A webhook is not public: the node has verified its sender.
+func (d *definition) checkExplicit(r *reserved.RouteSpec, o *routeOptions) {
+	refuse := func(format string) {
+		file, line := d.placeOfRoute(r.Pattern, o.run)
+		d.problems = append(d.problems,
+			&bundle.ScriptError{File: file, Line: line, Message: fmt.Sprintf(format, r.Pattern)})
 	}
-	o := routeOptions{run: v}
+	if hasAllow := !d.result.Table().Field("allow").IsNil(); hasAllow && r.Webhook == "" && !o.isPublic {
+		refuse("allow does not guard routes, so anybody can run %s; say so with " +
+			"{ public = true, run = ... }")
+	}
+	if _, isSet := o.digest["cookie"]; !isSet && slices.Contains(r.Headers, "cookie") {
+		refuse("%s lists cookie; add digest = { cookie = true } to keep cookies out of the log, or " +
+			"false if the function needs their text")
+	}
+}
+
+// placeOfRoute returns the line of code that has a pattern as a key. Routes may share a function,
+// so its place stands in only for a pattern that is computed.
+func (d *definition) placeOfRoute(pattern string, run lua.Value) (file string, line int) {
+	files, _ := bundle.Unbundle(d.s.suspicions.text) // it was compiled
+	double, single := `"`+pattern+`"]`, `'`+pattern+`']`
+	for i, f := range files {
+		if file = f.Module + ".lua"; i == 0 {
+			file, _ = d.p.End()
+		}
+		for n, text := range strings.Split(script.Text(f.Text), "\n") {
+			code, _, _ := strings.Cut(text, "--")
+			if strings.Contains(code, double) || strings.Contains(code, single) {
+				return file, n + 1
+			}
+		}
+	}
+	return lua.Declared(run)
+}
+
+// readRoute reads one field of routes.
+func readRoute(k, v lua.Value, rules *lua.Rules) (r *reserved.RouteSpec, o routeOptions, err error) {
+	if !k.IsString() {
+		return nil, o, errors.New(`the key must be a pattern like "GET /items/{id}"`)
+	}
+	o.run = v
 	if t := v.Table(); t != nil {
-		if o, err = readRouteOptions(t, hasDigests); err != nil {
-			return nil, run, err
+		if o, err = readRouteOptions(t, rules); err != nil {
+			return nil, o, err
 		}
 	}
 	if o.run.Kind() != lua.KindClosure {
-		return nil, run, fmt.Errorf("got %s, want a function of the script, alone or as in %s",
+		return nil, o, fmt.Errorf("got %s, want a function of the script, alone or as in %s",
 			kindOf(o.run), routeForm)
 	}
-	pattern := strings.Clone(k.Text())
-	if hasDigests {
-		r, err := reserved.NewDigestRouteSpec(pattern, o.webhook, o.headers, o.digest)
-		return r, o.run, err
+	if pattern := strings.Clone(k.Text()); rules.HeaderDigests {
+		r, err = reserved.NewDigestRouteSpec(pattern, o.webhook, o.headers, o.digest)
+	} else {
+		r, err = reserved.NewRouteSpec(pattern, o.webhook, o.headers)
 	}
-	r, err := reserved.NewRouteSpec(pattern, o.webhook, o.headers)
-	return r, o.run, err
+	return r, o, err
 }
 
 // routeOptions has the fields of routeForm.
 type routeOptions struct {
-	run     lua.Value
-	webhook string
-	headers []string
-	digest  map[string]bool
+	run      lua.Value
+	webhook  string
+	headers  []string
+	digest   map[string]bool
+	isPublic bool
 }
 
-func readRouteOptions(t *lua.Table, hasDigests bool) (o routeOptions, err error) {
+func readRouteOptions(t *lua.Table, rules *lua.Rules) (o routeOptions, err error) {
 	for k, v := range t.All {
 		switch shownValue(k) {
 		case "run":
@@ -98,20 +140,32 @@ func readRouteOptions(t *lua.Table, hasDigests bool) (o routeOptions, err error)
 				o.headers = append(o.headers, strings.Clone(name))
 			}
 		default:
-			switch name := shownValue(k); {
-			case !hasDigests:
-				err = fmt.Errorf("it has a field '%s'; there are run, webhook and headers", name)
-			case name != "digest":
-				err = fmt.Errorf("it has a field '%s'; there are run, webhook, headers and digest", name)
-			default:
-				o.digest, err = readDigest(v)
-			}
-			if err != nil {
+			if err = o.readAdded(shownValue(k), v, rules); err != nil {
 				return o, err
 			}
 		}
 	}
 	return o, nil
+}
+
+// readAdded reads a field that version 8 of the language lacks.
+func (o *routeOptions) readAdded(name string, v lua.Value, rules *lua.Rules) (err error) {
+	known := " and headers"
+	switch {
+	case name == "digest" && rules.HeaderDigests:
+		o.digest, err = readDigest(v)
+		return err
+	case name == "public" && rules.ExplicitRoutes:
+		if o.isPublic = v.Kind() == lua.KindBool && v.Truth(); !o.isPublic {
+			return errors.New("public must be true; only a command or a query can be guarded")
+		}
+		return nil
+	case rules.ExplicitRoutes:
+		known = ", headers, digest and public"
+	case rules.HeaderDigests:
+		known = ", headers and digest"
+	}
+	return fmt.Errorf("it has a field '%s'; there are run, webhook%s", name, known)
 }
 
 var errDigest = errors.New("digest must have true or false by the names of headers, each once, " +

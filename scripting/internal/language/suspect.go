@@ -117,12 +117,3 @@ func (u *suspicions) checkDigits(s *interpreter, f *lua.Frame, number int, k lua
 		})
 	}
 }
-
-// checkStatus warns of a response that makes the sender of a webhook repeat a delivery in vain.
-func (u *suspicions) checkStatus(s *interpreter, pattern string, status int) {
-	if script.AsksForRetry(status) && s.Routes.ByPattern[pattern].Webhook != "" {
-		file, line := lua.Declared(s.routes[pattern])
-		u.warn(s, script.KeptDelivery, fmt.Sprintf("%s:%d", file, line),
-			func() string { return script.KeptDeliveryText(status) })
-	}
-}

@@ -76,12 +76,29 @@ func (s *Script) HasRoute(pattern string) bool { return s.Routes.ByPattern[patte
 
 // AnswerRoute is Answer for the results of OpenRoute. It runs nothing for a delivery that is
 // stored, and stores any other. After a failure the caller rolls that back with the other writes.
+// With Rules.RetriedDeliveries, AnswerRoute does so itself if the sender is going to retry.
 func (s *Script) AnswerRoute(r Routed, c *Call) core.Result {
 	s.Reset()
-	if r.Delivery != "" && !s.Deliver(r) {
+	if r.Delivery == "" {
+		return s.Invoke(Route, r.Pattern, c)
+	}
+	mark := s.Mark()
+	if !s.Deliver(r) {
 		return core.Result{Value: s.Nothing}
 	}
-	return s.Invoke(Route, r.Pattern, c)
+	result := s.Invoke(Route, r.Pattern, c)
+	if s.Rules.RetriedDeliveries && result.Failure == nil && statusOf(result.Value) >= 300 {
+		s.Rollback(mark)
+	}
+	return result
+}
+
+// statusOf returns the status in a result of reserved.Route.
+func statusOf(response []byte) float64 {
+	r := value.NewReader(response)
+	_, _ = r.Next() // the interpreter has encoded a list that begins with a number
+	status, _ := r.Number()
+	return status
 }
 
 // Deliver stores the id of a delivery, and reports whether it is new.
