@@ -17,5 +17,10 @@ var providers = []Mutant{
 		File: "plugins/server/internal/webhook/schemes.go",
 		Old:  "hmac.Equal(got, want)", New: "len(got) == len(want)",
 		Parts: "providers", Rule: "signatures",
+	}, {
+		Name: "providers: a route ignores an idempotency key",
+		File: "plugins/server/internal/routes/exchange.go",
+		Old:  "!= nil && m.TakesKeys() {", New: "!= nil && false {",
+		Parts: "providers", Rule: "deliveries",
 	},
 }

@@ -37,7 +37,7 @@ type Deliveries struct {
 func StartDeliveries(c Config, t Truth, machine string) *Deliveries {
 	w := &Deliveries{Workload: newWorkload(c, t), host: HostOf(machine)}
 	w.setMachine(machine)
-	w.startAll(w.provide, w.provide, w.post, w.guess, w.read, w.pushVersions)
+	w.startAll(w.provide, w.provide, w.post, w.repeat, w.guess, w.read, w.pushVersions)
 	return w
 }
 
@@ -111,6 +111,21 @@ func (w *Deliveries) deliver(ctx context.Context, r *rand.Rand, e event, copies 
 func (w *Deliveries) post(ctx context.Context, r *rand.Rand) {
 	for pause(ctx, r, deliveryPause) {
 		w.open(ctx, r, "none")
+	}
+}
+
+// repeat is a client of that route with idempotency keys. It sends each request to any node until
+// two have accepted it.
+func (w *Deliveries) repeat(ctx context.Context, r *rand.Rand) {
+	for pause(ctx, r, deliveryPause) {
+		mark := "keyed_" + w.newID()
+		key := map[string]string{"Idempotency-Key": "the-key-of-the-mark-" + mark}
+		for accepted := 0; accepted < 2 && pause(ctx, r, deliveryPause/2); {
+			v := w.visit(ctx, pick(r, w.period().Nodes), "/plain", fmt.Sprintf(`{"mark":%q}`, mark), key)
+			if w.record(Post{Visit: v, Kind: Plain, Mark: mark}) {
+				accepted++
+			}
+		}
 	}
 }
 

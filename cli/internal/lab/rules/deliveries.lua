@@ -5,7 +5,10 @@ local marks, gates = state.map("marks"), state.map("gates")
 local function apply(request)
   local body = json.decode(request.body)
   marks:add(body.mark, 1)
-  if body.gate and not gates:has(body.gate) then fail("closed", "the gate is closed") end
+  if body.gate and not gates:has(body.gate) then
+    if body.gate:byte(-1) % 2 == 0 then fail("closed", "the gate is closed") end
+    return { status = 422 }
+  end
   if body.opens then gates:set(body.opens, true) end
   return { body = "applied" }
 end

@@ -35,12 +35,12 @@ func (v Visit) mayBeApplied() bool {
 	return v.isAccepted() || v.Status == 0 || v.Status == http.StatusGatewayTimeout
 }
 
-// Post is a request that adds 1 to its mark. Copies of a webhook have the same mark.
+// Post is a request that adds 1 to its mark. Its copies have the same mark.
 type Post struct {
 	Visit
 	Kind    PostKind
 	Mark    string
-	HasGate bool // the script fails on it at first
+	HasGate bool // the script fails on it at first, or returns the status 422
 }
 
 func (p Post) isWrong() bool { return p.Kind != Plain && p.Kind != Genuine }
@@ -68,9 +68,9 @@ type Look struct {
 // Check compares the history with the rules.
 func (h *DeliveryHistory) Check() []Verdict {
 	return []Verdict{
-		h.verdict("deliveries", "A delivery is applied at most once, however often and wherever it "+
-			"arrives. One that is answered 2xx is applied, and one that is only refused is not.",
-			h.checkOnce),
+		h.verdict("deliveries", "A delivery, or a request with an idempotency key, is applied at most "+
+			"once, however often and wherever it arrives. One that is answered 2xx is applied, and one "+
+			"that is only refused is not.", h.checkOnce),
 		h.verdict("signatures", "A delivery that is altered, late, early or not signed with the "+
 			"secret is never applied.", h.checkSignatures),
 		h.verdict("routes", "A GET sees every write that was acknowledged before it began, and every "+
