@@ -23,8 +23,8 @@ type Description struct {
 
 	Routes []Route `json:",omitzero"` // sorted by pattern
 
-	// Named has the definitions of the classes and aliases in Function.Declared. It is nil unless
-	// tidelock.Time is among them.
+	// Named has the definitions of the classes and aliases in the types of Functions. Up to
+	// version 12 of the language, it is nil unless tidelock.Time is among those of Function.Declared.
 	Named map[string]string `json:",omitzero"`
 }
 
@@ -52,8 +52,8 @@ type Function struct {
 	Annotations []Annotation // one for each of Parameters, or none
 	Result      Annotation
 
-	// Declared has the enforced types that Annotations lacks, by the names of their parameters. It
-	// is empty if Description.Named is nil.
+	// Declared has the enforced types that may have a tidelock.Time, by the names of their
+	// parameters. It is empty unless Description.Named has that name.
 	Declared map[string]string `json:",omitempty"`
 }
 

@@ -10,15 +10,15 @@ import (
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// TypesDirective is the line with which a script asks for arguments to be checked against the types
-// in its comments. Machine.Admit checks commands; Apply does not, so comments have no effect on a
-// log. Queries are checked when they are answered.
+// TypesDirective is the line with which a script in version 12 of the language or earlier asks for
+// arguments to be checked against the types in its comments. Machine.Admit then checks commands,
+// and Apply does not. From version 13 on, both always do.
 const TypesDirective = comments.Directive
 
 // Admit returns why a leader must not propose a command, or nil. Nodes stop at a command that needs
-// a version of the language or a library which they do not have. If the running script has
-// TypesDirective, Admit also checks the types of the arguments. It refuses a request that was
-// matched by other routes than those of that script. It may be called from any goroutine.
+// a version of the language or a library which they do not have. Admit also refuses arguments
+// that lack the types which the running script enforces, and a request that was matched by other
+// routes than those of that script. It may be called from any goroutine.
 func (m *Machine) Admit(data []byte) *core.Failure {
 	if language := Needs(data); language != 0 && !installed.KnowsLanguage(language) {
 		return script.Failed(Refused, installed.LanguageError(language).Error()).Failure

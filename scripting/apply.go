@@ -131,8 +131,9 @@ func (m *Machine) executeOwn(e *core.Entry, call []byte, salt uint64) *core.Fail
 
 // executeCallback runs the command that gets an answer.
 func (m *Machine) executeCallback(e *core.Entry, call []byte, salt uint64) *core.Failure {
-	m.inCallback = true
-	defer func() { m.inCallback = false }()
+	s := m.state.Writer
+	s.IsCallback = true
+	defer func() { s.IsCallback = false }()
 	return m.executeOwn(e, call, salt)
 }
 

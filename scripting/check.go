@@ -55,7 +55,7 @@ func CheckIn(src Source, language uint32) []Finding {
 			if err := checkLocalZones(src.Name, s); err != nil {
 				add([]*ScriptError{err.ScriptError}, false)
 			}
-			ignored, err := installed.BindRowTypes(s, src.Name, src.Text)
+			ignored, err := installed.BindTypes(s, src.Name, src.Text)
 			add(bundle.Problems(err), false)
 			add(warningsOf(s, src, ignored), true)
 		}

@@ -73,7 +73,7 @@ func (m *Machine) kindOfCall() stats.Kind {
 	switch {
 	case !m.state.Writer.IsTimer:
 		return stats.Command
-	case m.inCallback:
+	case m.state.Writer.IsCallback:
 		return stats.Callback
 	}
 	return stats.Timer

@@ -47,6 +47,9 @@ func NewReader(src []byte) Reader { return Reader{src: src} }
 // Pos returns the number of bytes that have been read.
 func (r *Reader) Pos() int { return r.pos }
 
+// Len returns the number of bytes that are left.
+func (r *Reader) Len() int { return len(r.src) - r.pos }
+
 // More reports whether there are bytes left.
 func (r *Reader) More() bool { return r.pos < len(r.src) }
 

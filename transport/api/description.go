@@ -23,6 +23,8 @@ type Description struct {
 	Commands    []Function `json:"commands"`
 	Queries     []Function `json:"queries"`
 	Routes      []Route    `json:"routes,omitempty"`
+
+	Types map[string]string `json:"types,omitempty"` // the classes and aliases, by name
 }
 
 // Route is a route in a Description.
@@ -57,7 +59,10 @@ type Parameter struct {
 
 // DescriptionOf converts the description of a machine.
 func DescriptionOf(d core.Description) Description {
-	out := Description{d.Name, d.Version, d.Doc, d.ChecksTypes, []Function{}, []Function{}, nil}
+	out := Description{
+		Name: d.Name, Version: d.Version, Doc: d.Doc, ChecksTypes: d.ChecksTypes,
+		Commands: []Function{}, Queries: []Function{}, Types: d.Named,
+	}
 	for _, r := range d.Routes {
 		out.Routes = append(out.Routes, Route(r))
 	}

@@ -27,6 +27,9 @@ func (m *Machine) TimesOf(d core.Description) *Times {
 	return t
 }
 
+// NamesOf returns the classes and aliases in the types of a description.
+func (m *Machine) NamesOf(d core.Description) *valuetype.Names { return m.TimesOf(d).names }
+
 // LastTimes returns the last result of TimesOf, which may be outdated, or nil.
 func (m *Machine) LastTimes() *Times { return m.times.Load() }
 

@@ -192,7 +192,7 @@ func TestSearchHasDeclaredFieldsAndLastChanges(t *testing.T) {
 ---@field history Step[]
 
 ---@type tidelock.Map<Order>
-local orders = state.map("orders", { changes = true })
+local orders = state.map("orders", { changes = true, checked = false })
 return { name = "s", version = 1, commands = { put = function(k) orders:set(k, 1) end } }`)},
 		NewestLanguage)
 	l.do(encode(t, "put", 1))

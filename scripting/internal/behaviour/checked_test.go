@@ -102,7 +102,7 @@ func TestArgumentsAreCheckedAgainstClassesOfCheckedMaps(t *testing.T) {
 		`["typed",[],null,"2030"]`, `bad_arguments: at must be tidelock.Time?, got "2030"`,
 		`["by_status","open"]`, "null", `["by_status","lost"]`, "bad_arguments: status must be Status")
 	var unchecked []string
-	for _, f := range Check(src) {
+	for _, f := range CheckIn(src, 12) {
 		if f.Name() == "ignored-annotation" {
 			unchecked = append(unchecked, f.Message)
 		}

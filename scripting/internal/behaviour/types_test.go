@@ -60,9 +60,9 @@ func TestDescribeReadsComments(t *testing.T) {
 	}
 }
 
-func TestTypesAreCheckedOnRequestAndNeverByApply(t *testing.T) {
-	plain := annotatedMachine(t, annotatedScript, NewestLanguage)
-	checked := annotatedMachine(t, annotatedScript+TypesDirective, NewestLanguage)
+func TestTypesAreCheckedOnRequestAndNeverByApplyInVersion12(t *testing.T) {
+	plain := annotatedMachine(t, annotatedScript, 12)
+	checked := annotatedMachine(t, annotatedScript+TypesDirective, 12)
 	for want, args := range map[string][]any{
 		"<nil>":                           {"tea"},
 		"item is missing; usage: sell(":   {},
@@ -94,30 +94,29 @@ func TestTypesAreCheckedOnRequestAndNeverByApply(t *testing.T) {
 	}
 }
 
-func TestCheckWarnsOfIgnoredAnnotations(t *testing.T) {
+func TestCheckWarnsOfIgnoredAnnotationsInVersion12(t *testing.T) {
 	text := strings.NewReplacer("item string", "itme string", "id integer", "id int").
 		Replace(annotatedScript)
-	if found := Check(Source{Name: "a.lua", Text: []byte(text)}); len(found) != 1 ||
-		found[0].Name() != "unchecked-types" {
+	if found := CheckIn(Source{Name: "a.lua", Text: []byte(text)}, 12); len(found) != 0 {
 		t.Errorf("without the directive: %v", found)
 	}
-	got := fmt.Sprint(Check(Source{Name: "a.lua", Text: []byte(text + TypesDirective)}))
+	got := fmt.Sprint(CheckIn(Source{Name: "a.lua", Text: []byte(text + TypesDirective)}, 12))
 	if !strings.Contains(got, "a.lua:6: the annotation is ignored: sell has no parameter") ||
 		!strings.Contains(got, "a.lua:19: the annotation is ignored: unknown type int") {
 		t.Error(got)
 	}
 }
 
-func TestNamedTypesRefuseNoCall(t *testing.T) {
+func TestNamedTypesRefuseNoCallInVersion12(t *testing.T) {
 	text := strings.NewReplacer("item string", "item Item", "integer # the count", "Item",
 		"id integer", "id 1|2").Replace(annotatedScript) + "---@alias Item string\n" + TypesDirective
-	m := annotatedMachine(t, text, NewestLanguage)
+	m := annotatedMachine(t, text, 12)
 	command, _ := EncodeCall("sell", 5)
 	query, _ := EncodeCall("get", "x")
 	if a, b := m.Admit(command), m.Query(query).Failure; a != nil || b != nil {
 		t.Errorf("got %v and %v", a, b)
 	}
-	found := Check(Source{Name: "a.lua", Text: []byte(text)})
+	found := CheckIn(Source{Name: "a.lua", Text: []byte(text)}, 12)
 	if len(found) != 2 || !strings.HasPrefix(found[0].Error(), "a.lua:6: nodes do not check item,") ||
 		!strings.HasPrefix(found[1].Error(), "a.lua:19: nodes do not check id,") {
 		t.Errorf("got the warnings %v", found)

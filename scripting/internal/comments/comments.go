@@ -1,8 +1,8 @@
 // Package comments reads the documentation of a script from its text: the comment at the top, the
 // comments above functions with their annotations, and the defaults of parameters.
-// docs/reference/lua.md describes the syntax. Of what it finds, the types of results and of checked
-// rows affect how an entry of the log is applied (see lua.Rules.KeptJSON and RowTypes), so reading
-// those differently needs a new version of the language.
+// docs/reference/lua.md describes the syntax. Of what it finds, the types affect how an entry of
+// the log is applied (see lua.Rules.KeptJSON, RowTypes and EnforcedTypes), so reading them
+// differently needs a new version of the language.
 package comments
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
-// Directive is the line with which a script asks for the types of arguments to be checked.
+// Directive is the line that turns on the check of arguments without lua.Rules.EnforcedTypes.
 const Directive = "-- tidelock: check types"
 
 // maxDoc is the number of characters of a comment that are kept.
@@ -65,21 +65,41 @@ func (f File) Header() string {
 func (f File) Annotate(fn *core.Function) []Problem { return f.AnnotateWith(nil, fn) }
 
 // AnnotateWith is Annotate for types in the syntax of names.Parse.
-func (f File) AnnotateWith(names *valuetype.Names, fn *core.Function) (problems []Problem) {
-	hi := fn.Line - 1
-	if hi < 0 || hi >= len(f) {
+func (f File) AnnotateWith(names *valuetype.Names, fn *core.Function) []Problem {
+	lo, hi, ok := f.commentAbove(fn.Line)
+	if !ok {
 		return nil
 	}
-	lo := hi
+	if len(keyword().FindAllString(f[hi], 2)) > 1 {
+		return f.sharedLine(lo, hi)
+	}
+	return f.annotateBy(names, fn, lo, hi)
+}
+
+// commentAbove returns the indexes of the comment that ends above a line, if there is that line.
+func (f File) commentAbove(line int) (lo, hi int, ok bool) {
+	if hi = line - 1; hi < 0 || hi >= len(f) {
+		return 0, 0, false
+	}
+	lo = hi
 	for lo > 0 && isComment(f[lo-1]) {
 		lo--
 	}
-	if len(keyword().FindAllString(f[hi], 2)) > 1 {
-		if strings.Contains(strings.Join(f[lo:hi], ""), "@param") {
-			return []Problem{{fn.Line, "an annotated function must be the only one in its line"}}
-		}
+	return lo, hi, true
+}
+
+// sharedLine returns the problem of a comment that belongs to none of the functions below it.
+func (f File) sharedLine(lo, hi int) []Problem {
+	if !strings.Contains(strings.Join(f[lo:hi], ""), "@param") {
 		return nil
 	}
+	return []Problem{{hi + 1, "an annotated function must be the only one in its line"}}
+}
+
+// annotateBy is AnnotateWith for the comment from index lo to hi.
+func (f File) annotateBy(
+	names *valuetype.Names, fn *core.Function, lo, hi int,
+) (problems []Problem) {
 	fn.Doc, fn.Annotations = prose(f[lo:hi]), make([]core.Annotation, len(fn.Parameters))
 	for i := lo; i < hi; i++ {
 		if err := annotate(names, fn, strings.TrimSpace(f[i])); err != nil {

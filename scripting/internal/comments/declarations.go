@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
@@ -53,8 +54,20 @@ type part struct {
 
 // Declare reads the classes and aliases of a script. Each may use all others, in any order.
 func Declare(files []bundle.File) *Declarations {
+	return DeclareIn(&lua.Rules{EnforcedTypes: true}, files)
+}
+
+// predeclared has the types of scripting/definitions that arguments can have, besides those of
+// valuetype.Names.AddRowTypes.
+const predeclared = "---@alias tidelock.Key string|integer\n---@class tidelock.Answer"
+
+// DeclareIn is Declare for a version of the language.
+func DeclareIn(rules *lua.Rules, files []bundle.File) *Declarations {
 	names := &valuetype.Names{}
 	names.AddRowTypes()
+	if rules.EnforcedTypes {
+		files = append([]bundle.File{{Text: []byte(predeclared)}}, files...)
+	}
 	return declareIn(names, files)
 }
 

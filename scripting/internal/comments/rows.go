@@ -1,6 +1,8 @@
 package comments
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -17,6 +19,7 @@ var (
 	typeLine       = quote.Pattern(`^---\s*@type\s+(.*)`)
 	trailingType   = quote.Pattern(`\s---\s*@type\s+(.*)`)
 	collectionType = quote.Pattern(`^\s*tidelock\.(Map|Value)\s*<`)
+	anyRows        = quote.Pattern(`^\s*($|(any|tidelock\.(Map|Value))\b)`)
 	anyRowType     = quote.Pattern(`tidelock\.(Map|Value)\s*<`)
 )
 
@@ -42,10 +45,23 @@ type RowType struct {
 }
 
 // RowTypes returns the row types in a file that has loaded, in the order of its statements.
-func (ds *Declarations) RowTypes(text []byte) (found []RowType) {
+func (ds *Declarations) RowTypes(text []byte) []RowType {
 	if !MayHaveRowTypes(text) {
 		return nil
 	}
+	return ds.rowTypes(text, false)
+}
+
+// AllRowTypes is RowTypes with an error for each call of state.map or state.value whose type is of
+// another form, such as table<string, Order>.
+func (ds *Declarations) AllRowTypes(text []byte) []RowType {
+	if !bytes.Contains(text, []byte("@type")) {
+		return nil
+	}
+	return ds.rowTypes(text, true)
+}
+
+func (ds *Declarations) rowTypes(text []byte, withOthers bool) (found []RowType) {
 	syntax, _ := lua.Parse(lua.File{Text: text}) // after an error it has no statements
 	lines := Split(text)
 	eachAssignment(reflect.ValueOf(syntax.Chunk), func(line int, values []ast.Expr) {
@@ -54,7 +70,8 @@ func (ds *Declarations) RowTypes(text []byte) (found []RowType) {
 		}
 		list, at := lines.typeComment(line)
 		for i, item := range splitTypes(list) {
-			if i < len(values) && isPlainCall(values[i]) && collectionType().MatchString(item) {
+			if i < len(values) && isPlainCall(values[i]) && (collectionType().MatchString(item) ||
+				withOthers && declaresCollection(values[i]) && !anyRows().MatchString(item)) {
 				found = append(found, ds.rowType(values, i, item, at))
 			}
 		}
@@ -78,12 +95,19 @@ func isDirect(e ast.Expr) bool {
 	return false
 }
 
+// declaresCollection reports whether an expression calls state.map or state.value.
+func declaresCollection(e ast.Expr) bool {
+	if !isDirect(e) {
+		return false
+	}
+	name, ok := e.(*ast.FuncCallExpr).Func.(*ast.AttrGetExpr).Key.(*ast.StringExpr)
+	return ok && (name.Value == "map" || name.Value == "value")
+}
+
 // rowType reads the type of value i of an assignment.
 func (ds *Declarations) rowType(values []ast.Expr, i int, text string, line int) RowType {
 	call, head := values[i].(*ast.FuncCallExpr), collectionType().FindStringSubmatch(text)
-	r := RowType{
-		IsDirect: isDirect(call), CallLine: call.Line(), Line: line, IsValue: head[1] == "Value",
-	}
+	r := RowType{IsDirect: isDirect(call), CallLine: call.Line(), Line: line}
 	for j, e := range values {
 		if j == i {
 			r.Position = r.Calls
@@ -97,6 +121,11 @@ func (ds *Declarations) rowType(values []ast.Expr, i int, text string, line int)
 			r.Name = name.Value
 		}
 	}
+	if head == nil {
+		r.Err = errors.New("write the type as tidelock.Map<ROW> or tidelock.Value<T>")
+		return r
+	}
+	r.IsValue = head[1] == "Value"
 	t, rest, err := ds.Names.Parse(text[len(head[0]):])
 	switch {
 	case err != nil:

@@ -21,12 +21,13 @@ func (i *Script) Bind(
 	if err != nil {
 		return nil, script.Failed(script.BadArguments, err.Error()).Failure
 	}
-	f, ok := i.catalogue(s).functions[kind][c.Function]
+	listed := i.catalogue(s)
+	f, ok := listed.functions[kind][c.Function]
 	switch {
 	case !ok:
 		c.Arguments = nil // the script says that it has no such function
-	case kind == script.Query && i.types != nil: // comments have no effect on commands
-		c.ReadTexts(i.Language, f)
+	case kind == script.Query && (i.types != nil || i.typed != nil): // APIs convert those of commands
+		c.ReadTexts(i.Language, f, listed.names)
 	}
 	plain, err := c.Bind(f.Parameters)
 	if err != nil {
@@ -60,12 +61,16 @@ func (i *Script) Query(
 }
 
 // CheckTypes returns a failure if the arguments of a call, plain or by name, do not have the types
-// that the script asks for.
+// that the script asks for by comments.Directive. With lua.Rules.EnforcedTypes, the call checks.
 func (i *Script) CheckTypes(kind script.Kind, call []byte) *core.Failure {
 	return i.types.check(i.Recorder, kind, call)
 }
 
-// CheckCommand is CheckTypes for each function that a command runs.
+// CheckCommand returns a failure if a function that a command runs gets arguments of other types
+// than it enforces.
 func (i *Script) CheckCommand(command []byte) *core.Failure {
+	if i.typed != nil {
+		return i.typed.admit(i.Recorder, command)
+	}
 	return i.types.checkCommand(i.Recorder, command)
 }

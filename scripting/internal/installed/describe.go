@@ -19,7 +19,8 @@ import (
 // catalogue is the description of a script in the forms that requests need. It is not modified.
 type catalogue struct {
 	functions [script.Query + 1]map[string]core.Function
-	answer    core.Result // the answer to @describe
+	names     *valuetype.Names // those in functions
+	answer    core.Result      // the answer to @describe
 }
 
 // catalogue describes the script once; s is any of its interpreters.
@@ -27,6 +28,7 @@ func (i *Script) catalogue(s *script.Script) *catalogue {
 	c := &i.listed
 	i.catalogued.Do(func() {
 		d := i.describedBy(s)
+		c.names = valuetype.NamesOf(d.Named)
 		c.functions = [...]map[string]core.Function{script.Command: {}, script.Query: {}}
 		for _, f := range d.Functions {
 			kind := script.Command
@@ -60,7 +62,11 @@ func (i *Script) Description() core.Description {
 func (i *Script) describedBy(s *script.Script) core.Description {
 	r := newDescriber(s, i.Text)
 	d := r.describe()
-	r.addTimes(&d)
+	if s.Rules.EnforcedTypes {
+		r.addNamed(&d)
+	} else {
+		r.addTimes(&d)
+	}
 	if i.program != nil {
 		d.Language, d.Installed = i.Language, i.Index
 	}
@@ -77,13 +83,13 @@ func describeScript(s *script.Script, text []byte) (core.Description, []*bundle.
 func newDescriber(s *script.Script, text []byte) *describer {
 	sources, _ := bundle.Unbundle(text) // it was loaded
 	return &describer{script: s, sources: sources, files: map[string]comments.File{},
-		known: map[declaration]core.Function{}}
+		known: map[declaration]annotated{}}
 }
 
 func (r *describer) describe() core.Description {
 	s := r.script
 	d := core.Description{Name: s.Name, Version: s.Version, Doc: r.file("").Header(),
-		ChecksTypes: comments.HasDirective(fileOf(r.sources, ""))}
+		ChecksTypes: s.Rules.EnforcedTypes || comments.HasDirective(fileOf(r.sources, ""))}
 	for _, name := range slices.Sorted(maps.Keys(s.Commands)) {
 		d.Functions = append(d.Functions, r.function(script.Command, name, s.Commands[name]))
 	}
@@ -102,10 +108,10 @@ type describer struct {
 	script   *script.Script
 	sources  []bundle.File
 	files    map[string]comments.File
-	known    map[declaration]core.Function
+	known    map[declaration]annotated
 	problems []*bundle.ScriptError
-	declared *valuetype.Names // see the method names
-	enforced *enforcedTypes   // see the method class
+	declared *comments.Declarations // see the method declarations
+	enforced *enforcedTypes         // see the method class
 
 	resolving *valuetype.Names // the names that types may use; nil for a description
 }
@@ -117,22 +123,50 @@ type declaration struct {
 	line             int
 }
 
+// annotated is a function with the types in its comment.
+type annotated struct {
+	core.Function
+	typed *comments.Typed // nil without lua.Rules.EnforcedTypes
+}
+
 func (r *describer) function(kind script.Kind, name string, g script.Signature) core.Function {
+	return r.annotated(kind, name, g).Function
+}
+
+func (r *describer) annotated(kind script.Kind, name string, g script.Signature) annotated {
 	file, line, names := r.script.Declared(kind, name)
 	key := declaration{g, file, strings.Join(names, ","), line}
 	f, ok := r.known[key]
 	if !ok {
-		lines := r.file(file)
-		f = core.Function{Name: name, Parameters: names, IsVariadic: g.Variadic, File: file, Line: line}
-		for _, p := range lines.AnnotateWith(r.resolving, &f) {
-			if message := lines.Explain(r.names(), f, p, r.isChecked); message != "" {
-				r.problems = append(r.problems, bundle.Warn("ignored-annotation", file, p.Line, message))
-			}
-		}
+		f.Name, f.Parameters, f.IsVariadic, f.File, f.Line = name, names, g.Variadic, file, line
+		f.typed = r.annotate(&f.Function)
 		r.known[key] = f
 	}
 	f.Name, f.IsQuery = name, kind == script.Query
 	return f
+}
+
+// annotate reads the comment above a function, and records its problems.
+func (r *describer) annotate(f *core.Function) *comments.Typed {
+	lines := r.file(f.File)
+	if r.script.Rules.EnforcedTypes { // BindTypes reports the problems of parameters
+		typed := lines.AnnotateTyped(r.names(), f)
+		for _, p := range typed.OfResults {
+			r.problems = append(r.problems, unknownType(f.File, p.Line, p.Message))
+		}
+		return &typed
+	}
+	for _, p := range lines.AnnotateWith(r.resolving, f) {
+		if message := lines.Explain(r.names(), *f, p, r.isChecked); message != "" {
+			r.problems = append(r.problems, bundle.Warn("ignored-annotation", f.File, p.Line, message))
+		}
+	}
+	return nil
+}
+
+// unknownType returns the warning about a type that cannot be read, and would not be enforced.
+func unknownType(file string, line int, why string) *bundle.ScriptError {
+	return bundle.Warn("unknown-type", file, line, "the annotation is ignored: "+why)
 }
 
 func (r *describer) route(spec *names.RouteSpec) core.Route {
@@ -143,10 +177,12 @@ func (r *describer) route(spec *names.RouteSpec) core.Route {
 		Headers: slices.Clone(spec.Headers), File: f.File, Line: f.Line, Doc: f.Doc}
 }
 
-// names returns the classes and aliases of the script, which it reads on first use.
-func (r *describer) names() *valuetype.Names {
+func (r *describer) names() *valuetype.Names { return r.declarations().Names }
+
+// declarations returns the classes and aliases of the script, which it reads on first use.
+func (r *describer) declarations() *comments.Declarations {
 	if r.declared == nil {
-		r.declared = comments.Declare(r.sources).Names
+		r.declared = comments.DeclareIn(&r.script.Rules, r.sources)
 	}
 	return r.declared
 }

@@ -28,7 +28,7 @@ func (i *Script) NewUnrecorded() (*script.Script, error) {
 	}
 	s, err := i.program.Load()
 	if err == nil {
-		s.RowTypes = i.rows
+		i.attachEnforced(s)
 	}
 	return s, err
 }
@@ -117,5 +117,15 @@ func (i *Script) LoadTraced(t script.Tracer, p *lua.Profile) (*script.Script, er
 // attachTypes gives a new interpreter the types in the comments of the script.
 func (i *Script) attachTypes(s *script.Script) {
 	i.types.attach(s)
-	s.ResultTypes, s.RowTypes = i.results, i.rows
+	s.ResultTypes = i.results
+	i.attachEnforced(s)
+}
+
+// attachEnforced gives a new interpreter the types that its calls check.
+func (i *Script) attachEnforced(s *script.Script) {
+	s.RowTypes = i.rows
+	if i.typed != nil {
+		s.Commands, s.Queries, s.Internal = i.typed.commands, i.typed.queries, i.typed.internal
+	}
+	s.EnforceTypes()
 }

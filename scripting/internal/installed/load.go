@@ -70,18 +70,22 @@ func Load(
 	if err != nil {
 		return nil, nil, err
 	}
-	if _, err = BindRowTypes(s, s.Name+".lua", text); err != nil {
+	if _, err = BindTypes(s, s.Name+".lua", text); err != nil {
 		return nil, nil, err
 	}
-	types := newTypeTable(s, text)
-	types.attach(s)
+	var types *typeTable
+	if !s.Rules.EnforcedTypes {
+		types = newTypeTable(s, text)
+		types.attach(s)
+	}
 	s.ResultTypes = resultTypes(s, text)
 	return &Script{
 		Identity: Identity{
 			Name: s.Name, Version: s.Version, Hash: sha256.Sum256(text), Language: version,
 		},
 		Text: text, Services: s.Services, Routes: s.Routes.Table, Draws: s.Draws, Links: k.seal(),
-		program: p, types: types, results: s.ResultTypes, rows: s.RowTypes, readers: readers,
+		program: p, types: types, typed: signaturesOf(s), results: s.ResultTypes, rows: s.RowTypes,
+		readers: readers,
 	}, s, nil
 }
 

@@ -1,6 +1,7 @@
 package installed
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,18 +11,21 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/rowtype"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-// BindRowTypes sets RowTypes of a script that has loaded with a main file of that name. It returns
-// warnings about the annotations that it ignores, and an error if a checked map has no usable type.
-func BindRowTypes(s *script.Script, file string, text []byte) ([]*bundle.ScriptError, error) {
-	b := rowBinder{main: file}
-	if comments.MayHaveRowTypes(text) {
+// bindRowTypes is BindTypes for RowTypes of the script.
+func bindRowTypes(
+	s *script.Script, file string, text []byte,
+) (warnings, refusals []*bundle.ScriptError) {
+	b := rowBinder{main: file, rules: &s.Rules}
+	if comments.MayHaveRowTypes(text) ||
+		s.Rules.EnforcedTypes && bytes.Contains(text, []byte("@type")) {
 		sources, _ := bundle.Unbundle(text) // it was loaded
 		b.read(sources)
 		s.RowTypes = make([]*rowtype.Type, len(s.Collections))
 	}
-	var warnings, refusals []*bundle.ScriptError
 	earlier := map[string]int{} // the collections that each line has declared
 	for number, c := range s.Collections {
 		t, problems := b.typeOf(c, earlier[c.Place])
@@ -30,21 +34,21 @@ func BindRowTypes(s *script.Script, file string, text []byte) ([]*bundle.ScriptE
 			s.RowTypes[number] = t
 		}
 		for _, p := range problems {
-			if c.IsChecked {
+			if b.isChecked(c) {
 				p.Message = fmt.Sprintf("the rows of '%s' cannot be checked: %s", c.Name, p.Message)
 				refusals = append(refusals, p)
 			} else {
-				warnings = append(warnings, bundle.Warn("ignored-annotation", p.File, p.Line,
-					"the annotation is ignored: "+p.Message))
+				warnings = append(warnings, b.warning(p))
 			}
 		}
 	}
-	return warnings, bundle.Join(refusals)
+	return warnings, refusals
 }
 
 // rowBinder finds the annotation of each collection.
 type rowBinder struct {
 	main        string
+	rules       *lua.Rules
 	declared    *comments.Declarations
 	annotations []rowAnnotation
 	compiler    rowtype.Compiler
@@ -59,17 +63,35 @@ type rowAnnotation struct {
 }
 
 func (b *rowBinder) read(sources []bundle.File) {
-	b.declared = comments.Declare(sources)
+	b.declared = comments.DeclareIn(b.rules, sources)
+	find := b.declared.RowTypes
+	if b.rules.EnforcedTypes {
+		find = b.declared.AllRowTypes
+	}
 	for _, source := range sources {
-		for _, r := range b.declared.RowTypes(source.Text) {
-			b.annotations = append(b.annotations, rowAnnotation{r, b.fileOf(source.Module)})
+		for _, r := range find(source.Text) {
+			b.annotations = append(b.annotations, rowAnnotation{r, moduleFile(b.main, source.Module)})
 		}
 	}
 }
 
-func (b *rowBinder) fileOf(module string) string {
+// isChecked reports whether the rows of a collection must have its type, if it has one.
+func (b *rowBinder) isChecked(c script.Collection) bool {
+	return c.IsChecked || b.rules.EnforcedTypes && !c.IsUnchecked
+}
+
+// warning returns the warning for a problem of a collection that is not checked.
+func (b *rowBinder) warning(p *bundle.ScriptError) *bundle.ScriptError {
+	if b.rules.EnforcedTypes {
+		return unknownType(p.File, p.Line, p.Message)
+	}
+	return bundle.Warn("ignored-annotation", p.File, p.Line, "the annotation is ignored: "+p.Message)
+}
+
+// moduleFile returns the name of the file of a module, or main for the script itself.
+func moduleFile(main, module string) string {
 	if module == "" {
-		return b.main
+		return main
 	}
 	return module + ".lua"
 }
@@ -109,6 +131,10 @@ func (b *rowBinder) typeOf(
 	}
 	a, ok := b.find(c, earlier)
 	switch {
+	case !ok && c.IsChecked && c.Single:
+		file, line := placeOf(c)
+		return nil, problem(file, line, "the value has no type; write ---@type tidelock.Value<T> "+
+			"in the line above")
 	case !ok && c.IsChecked:
 		file, line := placeOf(c)
 		return nil, problem(file, line, "the map has no type; write ---@type tidelock.Map<CLASS> "+
@@ -126,13 +152,24 @@ func (b *rowBinder) typeOf(
 		return nil, problem(a.file, a.Line, err.Error())
 	}
 	walk := &b.unchecked
-	if c.IsChecked {
+	if b.isChecked(c) {
 		walk = &b.checked
+		if misfit := initialMisfit(t, c); misfit != nil {
+			problems = problem(a.file, a.Line, misfit.In("the initial value"))
+		}
 	}
 	for _, named := range walk.Names(a.Type) {
 		for _, p := range b.declared.Ignored[named.String()] {
-			problems = problem(b.fileOf(p.Module), p.Line, p.Message)
+			problems = problem(moduleFile(b.main, p.Module), p.Line, p.Message)
 		}
 	}
 	return t, problems
+}
+
+// initialMisfit returns why the initial value of a state.value lacks its type, or nil.
+func initialMisfit(t *rowtype.Type, c script.Collection) (misfit *rowtype.Misfit) {
+	if r := value.NewReader(c.Initial); r.More() {
+		_, misfit = t.Check(&r, int(lua.DefaultLimits().Steps))
+	}
+	return misfit
 }

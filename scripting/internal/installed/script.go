@@ -83,8 +83,9 @@ type Script struct {
 	// times their size, which no budget counts.
 	Large sync.Mutex
 
-	program script.Program // nil: none is installed yet
-	types   *typeTable
+	program script.Program                          // nil: none is installed yet
+	types   *typeTable                              // without lua.Rules.EnforcedTypes
+	typed   *signatures                             // with it
 	results map[script.FunctionName]*valuetype.Type // see script.Script.ResultTypes
 	rows    []*rowtype.Type                         // see script.Script.RowTypes
 

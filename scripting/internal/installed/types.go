@@ -21,7 +21,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
-// typeTable has the commands and the queries of a script by name. A nil table accepts every call.
+// typeTable has the commands and the queries of a script without lua.Rules.EnforcedTypes, by name.
+// A nil table accepts every call.
 type typeTable [script.Query + 1]map[string]*typedFunction
 
 // typedFunction is a function with the types of its parameters.
@@ -46,7 +47,7 @@ func newTypeTable(s *script.Script, text []byte) *typeTable {
 	}
 	table := &typeTable{{}, {}}
 	parsed := map[string]*valuetype.Type{}
-	keepsNulls := s.Rules.WholeDocuments || s.Rules.KeptNulls && keepNulls().Match(text)
+	keepsNulls := s.Rules.KeptNulls && keepNulls().Match(text)
 	r := newDescriber(s, text)
 	for _, f := range r.describe().Functions {
 		typed, kind, signature := &typedFunction{Function: f}, script.Command, s.Commands[f.Name]
@@ -159,7 +160,7 @@ func (f *typedFunction) checkArgument(i int, r *value.Reader, callBytes int) err
 	return nil
 }
 
-// Describe describes a loaded script. If it has comments.Directive, Describe also returns the
+// Describe describes a loaded script. If it checks types, Describe also returns the
 // annotations that are ignored.
 func Describe(s *script.Script, text []byte) (core.Description, []*bundle.ScriptError) {
 	d, problems := describeScript(s, text)

@@ -38,7 +38,7 @@ func (s *interpreter) noteRead(number int, val string) {
 	}
 }
 
-// checkRow raises an error if a map has the option checked, and an encoded row lacks its type. The
+// checkRow raises an error if a map is checked, and an encoded row lacks its type. The
 // row replaces the one under key.
 func (s *interpreter) checkRow(f *lua.Frame, number int, key, row []byte) {
 	if s.Collections[number].IsChecked { // this part is inlined
@@ -62,7 +62,11 @@ func (s *interpreter) checkRowType(f *lua.Frame, number int, key, row []byte) {
 	}
 	if misfit != nil {
 		s.lost = nil
-		f.Raisef("%s", misfit.In("a row of '"+s.Collections[number].Name+"'"))
+		what := "a row of '"
+		if s.Collections[number].Single {
+			what = "the value '"
+		}
+		f.Raisef("%s", misfit.In(what+s.Collections[number].Name+"'"))
 	}
 }
 

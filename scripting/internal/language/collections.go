@@ -42,6 +42,9 @@ func (s *interpreter) declare(f *lua.Frame, args []lua.Value, what string) []lua
 			c.Initial = append([]byte(nil), s.encoded(f, initial)...)
 			s.lost = nil // each interpreter would report it; a scan of the rows finds it
 		}
+		if options := lua.Arg(args, 2); s.Rules.EnforcedTypes && !options.IsNil() {
+			s.declareChecked(f, &c, s.fields(f, "state.value", options), "state.value")
+		}
 	} else {
 		s.declaredOptions(f, &c, lua.Arg(args, 1))
 	}

@@ -77,6 +77,7 @@ func (s *interpreter) timerAt(f *lua.Frame, args []lua.Value) []lua.Value {
 		f.Raisef("timer.at: %d arguments are too many for %s", arguments, name)
 	}
 	call := value.AppendString(value.AppendArray(s.Buf[:0], 1+arguments), name)
+	head := len(call)
 	for i := range arguments {
 		var err error
 		if call, err = s.encodeAt(f, call, args[2+i], 1); err != nil {
@@ -84,6 +85,7 @@ func (s *interpreter) timerAt(f *lua.Frame, args []lua.Value) []lua.Value {
 		}
 	}
 	s.Buf = call
+	s.checkLater(f, "timer.at", name, call[head:], 0, arguments)
 	s.noteLoss(f, "timer")
 	f.Charge(20+len(call)/16, script.TimerCost+len(call))
 	id, err := e.ScheduleFor(s.chargedUser(), due, call)
@@ -91,6 +93,23 @@ func (s *interpreter) timerAt(f *lua.Frame, args []lua.Value) []lua.Value {
 		f.Raisef("timer.at: %s", err)
 	}
 	return f.Give(lua.String(id.String()))
+}
+
+// checkLater raises an error if a command will refuse the encoded arguments from first to before
+// count, with which a method calls it later.
+func (s *interpreter) checkLater(
+	f *lua.Frame, method, command string, encoded []byte, first, count int,
+) {
+	g, _ := s.Callable(command)
+	if g.Types == nil {
+		return
+	}
+	steps, problem := g.Types.Check(command, value.NewReader(encoded), first, count, s.stepsLeft())
+	f.Charge(steps, 0)
+	if problem != "" {
+		s.lost = nil
+		f.Raisef("%s: %s", method, problem)
+	}
 }
 
 // timerCancel is timer.cancel(id).

@@ -26,7 +26,7 @@ func (s *interpreter) declaredOptions(f *lua.Frame, o *script.Collection, v lua.
 	o.Expires = s.flag(f, t, "state.map", "expires")
 	o.Changes = s.flag(f, t, "state.map", "changes")
 	o.Scan = s.flag(f, t, "state.map", "scan")
-	o.IsChecked = s.flag(f, t, "state.map", "checked")
+	s.declareChecked(f, o, t, "state.map")
 	if !t.Field("keep_expiry").IsNil() {
 		o.SetForgetsExpiry = !s.flag(f, t, "state.map", "keep_expiry")
 		if !o.Expires {
@@ -46,6 +46,14 @@ func (s *interpreter) declaredOptions(f *lua.Frame, o *script.Collection, v lua.
 	if indexes := t.Field("indexes"); !indexes.IsNil() {
 		s.declareIndexes(f, o, indexes)
 	}
+}
+
+// declareChecked reads the option checked.
+func (s *interpreter) declareChecked(
+	f *lua.Frame, o *script.Collection, t *lua.Table, what string,
+) {
+	o.IsChecked = s.flag(f, t, what, "checked")
+	o.IsUnchecked = !o.IsChecked && !t.Field("checked").IsNil()
 }
 
 // maxAccompanied is the maximum length of the name of a map that has companions.

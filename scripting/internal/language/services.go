@@ -167,6 +167,7 @@ func (s *interpreter) callbackOf(
 		f.Raisef("%s: the answer and %d arguments are too many for %s", method, len(args), name)
 	}
 	encoded := value.AppendArray(s.Buf[:0], len(args))
+	head := len(encoded)
 	for i, v := range args {
 		var err error
 		if encoded, err = s.encodeAt(f, encoded, v, 1); err != nil {
@@ -174,6 +175,7 @@ func (s *interpreter) callbackOf(
 		}
 	}
 	s.Buf = encoded
+	s.checkLater(f, method, name, encoded[head:], 1, 1+len(args))
 	f.Charge(len(encoded)/16, len(encoded))
 	return name, string(encoded)
 }

@@ -51,7 +51,7 @@ var parameters = map[string]string{
 	"wait": "topics, ms, arguments",
 
 	"state.exempt": "f, ...", "state.map": "name, options", "state.random": "", "state.scopes": "n",
-	"state.uncounted": "collection", "state.value": "name, initial", "scope": "scope",
+	"state.uncounted": "collection", "state.value": "name, initial, options", "scope": "scope",
 
 	"ctx.claims": "", "ctx.client": "", "ctx.index": "", "ctx.now": "", "ctx.term": "",
 	"ctx.random": "least, most", "ctx.time": "", "ctx.user": "",
@@ -88,6 +88,8 @@ func parametersOf(function string, r *lua.Rules) (list string, ok bool) {
 		list, ok = "text", !r.Additions8
 	case "ctx.random":
 		list, ok = "n", !r.SiblingOptions
+	case "state.value":
+		list, ok = "name, initial", !r.EnforcedTypes
 	case "map:pairs":
 		list, ok = "lo, hi", !r.SiblingOptions
 	case "map:first", "map:last", "map:len":
@@ -115,6 +117,7 @@ var (
 	}
 	callOptions   = []string{"command", "within"}
 	decodeOptions = []string{"big"}
+	valueOptions  = []string{"checked"}
 	nullsOptions  = []string{"depth"}
 )
 
@@ -147,6 +150,8 @@ func optionsOf(function string, r *lua.Rules) []string {
 		return without(callOptions, len(callOptions), r.Deadlines)
 	case "state.map":
 		return without(without(mapOptions, 1, r.RowTypes), 2, r.Additions)
+	case "state.value":
+		return without(valueOptions, 1, r.EnforcedTypes)
 	case "json.decode":
 		return without(decodeOptions, 1, r.Additions8)
 	case "json.with_nulls":

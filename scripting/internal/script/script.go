@@ -84,6 +84,8 @@ type Script struct {
 	Wrote   bool   // a write occurred since the last of loops began
 	Buf     []byte // scratch space for encoding
 
+	IsCallback bool // the command gets the answer of a service
+
 	// Removals counts the calls of RemoveRow, RemoveRows and Rollback, the only operations that
 	// remove a row during a call.
 	Removals uint64
@@ -188,11 +190,13 @@ const (
 	Route    // its name is the pattern, and its argument the request
 )
 
-// Signature is the number of parameters of a command or query.
+// Signature describes the parameters of a command or query.
 type Signature struct {
 	Parameters int
 	Variadic   bool
 	SeesNulls  bool // it was passed to json.with_nulls
+
+	Types *ArgumentTypes // nil: it takes any arguments; see lua.Rules.EnforcedTypes
 }
 
 // FunctionName identifies a function of a script.
@@ -211,6 +215,7 @@ type Collection struct {
 	MapOptions
 
 	IsUncounted bool // see state.uncounted
+	IsUnchecked bool // checked = false
 }
 
 // Index is an order of a map by several fields.
@@ -352,6 +357,10 @@ func (s *Script) Answer(kind Kind, c *Call, err error) core.Result {
 		s.Counter.Unknown(Clip(Text(c.Name), state.MaxName))
 		return Failed(unknown,
 			fmt.Sprintf("%s has no '%s'", s.Name, Clip(string(c.Name), state.MaxName)))
+	case f.Types != nil:
+		if failure := s.CheckArguments(f.Types, c); failure != nil {
+			return core.Result{Failure: failure}
+		}
 	case c.Arguments > f.Parameters && !f.Variadic:
 		return Failed(BadArguments,
 			fmt.Sprintf("%s takes %d arguments, got %d", c.Name, f.Parameters, c.Arguments))

@@ -205,7 +205,11 @@ func CheckSmallMaps(s *script.Script, v *state.View) *core.Failure {
 	if failure := t.trySmallMaps(); failure != nil || t.misfits == nil {
 		return failure
 	}
-	return script.Failed(installed.Refused, t.describeMisfits()+"; correct them with convert").Failure
+	advice := "; correct them with convert"
+	if s.Collections[t.misfits[0].number].Single {
+		advice = "; correct it in migrate"
+	}
+	return script.Failed(installed.Refused, t.describeMisfits()+advice).Failure
 }
 
 // trySmallMaps tries the checked maps for CheckSmallMaps, up to the first with misfits.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/current"
+	"github.com/tidelock-raft/tidelock/scripting/internal/rowtype"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
@@ -59,7 +60,7 @@ type item struct{ key, val, end uint32 }
 
 // readItems decodes the items and charges for them. It returns false, for the interpreter to
 // execute the command, if the argument is not a map in canonical form, a key is not a short string,
-// a value is a table or nil, or a limit is exceeded.
+// a value is a table or nil, a type does not fit, or a limit is exceeded.
 func (b *Bulk) readItems(st *script.Store, c *script.Call) bool {
 	s := b.Writer
 	all := items{r: c.R}
@@ -68,6 +69,13 @@ func (b *Bulk) readItems(st *script.Store, c *script.Call) bool {
 		return false
 	}
 	s.Reset() // the usage of the call before
+	if t := s.Commands[st.Name].Types; t != nil && s.CheckArguments(t, c) != nil {
+		return false
+	}
+	var rows *rowtype.Type // nil: they are not checked
+	if s.Collections[st.Number].IsChecked {
+		rows = s.RowTypes[st.Number]
+	}
 	if !s.Take(st.Steps+mapSteps(s, head.Len), script.TableCost+head.Len*script.PairCost) {
 		return false
 	}
@@ -83,6 +91,13 @@ func (b *Bulk) readItems(st *script.Store, c *script.Call) bool {
 		b.items = append(b.items, item{mid - uint32(len(key)), mid, end})
 		itemSteps, itemBytes := s.StorePrice(st, len(key), len(val))
 		steps, bytes = steps+itemSteps, bytes+itemBytes
+		if rows != nil {
+			r := value.NewReader(val)
+			checking, misfit := rows.Check(&r, int(s.Limits().Steps))
+			if steps += checking; misfit != nil {
+				return false
+			}
+		}
 	}
 	return s.Take(steps, bytes) && !all.r.More()
 }

@@ -1,5 +1,5 @@
 local time, m, scope = library("time", 2), state.map("m"), state.scopes(2)
-local v = state.value("v", 0, { expires = true }) -- want ignored-argument
+local v = state.value("v", 0, nil, { expires = true }) -- want ignored-argument
 local function first(map) return map:get(1, "default") end -- want ignored-argument
 local function apply(f) return f(1, 2) end
 

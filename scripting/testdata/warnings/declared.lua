@@ -17,7 +17,7 @@ local inner = state.map("inner", { of = orders, order = "amount" }) -- want unde
 ---@type tidelock.Map<Shape>, tidelock.Map<"on"|"off">
 local shapes, switches = state.map("shapes"), state.map("switches", { order = "value" })
 ---@type tidelock.Value<Line>
-local total = state.value("total", { cuont = 0 }) -- want undeclared-field
+local total = state.value("total", { cuont = 0 }, { checked = false }) -- want undeclared-field
 local plain = state.map("plain")
 
 local function load(id) return orders:get(id) or fail("not_found") end

@@ -25,7 +25,7 @@ local commands = {}
 
 ---@param pet { name: string, toys: { kind: "ball"|"bone" }[] }
 ---@param mode "fast"|"slow"
-function commands.add(pet, mode, text) -- want unchecked-types
+function commands.add(pet, mode, text)
   print(pet.nmae) -- want undeclared-field
   print(pet.toys[1].kind == "stick") -- want undeclared-value
   print(mode == "quick") -- want undeclared-value

@@ -2,7 +2,7 @@ local decimal, random, m = library("decimal", 1), state.random(), state.map("m")
 local commands, internal = {}, {}
 
 ---@param n integer
-function commands.annotated(n) m:set(1, n) end -- want unchecked-types
+function commands.annotated(n) m:set(1, n) end
 
 ---@param n? integer how many (default 10)
 function commands.shown(n) return m:range { limit = n } end -- want unapplied-default

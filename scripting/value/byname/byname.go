@@ -134,11 +134,12 @@ func (c Call) find(name string) *Argument {
 }
 
 // ReadTexts replaces each text by the value of its JSON, if f would refuse the text for its type.
-// It is for scripts that have their types checked. For language, see jsonvalue.For.
-func (c Call) ReadTexts(language uint32, f core.Function) {
+// It is for scripts that have their types checked. For language, see jsonvalue.For. names has
+// core.Description.Named, and may be nil.
+func (c Call) ReadTexts(language uint32, f core.Function, names *valuetype.Names) {
 	for i, name := range f.Parameters {
 		a := c.find(name)
-		if a == nil || !a.IsText || valuetype.OrAny(f.Annotation(i).Type).Accepts(a.Value) {
+		if a == nil || !a.IsText || names.OrAny(f.Annotation(i).Type).Accepts(a.Value) {
 			continue
 		}
 		r := value.NewReader(a.Value)

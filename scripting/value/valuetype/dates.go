@@ -71,7 +71,7 @@ func (c *dateConverter) convert(types []*Type) {
 	start := c.r
 	head, _ := c.r.Next()
 	takesText := func(t *Type) bool { return t.beginsWith(head) }
-	if ms, isDate := parseDate(head); isDate && slices.ContainsFunc(types, (*Type).isTime) &&
+	if ms, isDate := parseDate(head); isDate && slices.ContainsFunc(types, (*Type).IsTime) &&
 		!slices.ContainsFunc(types, takesText) {
 		c.dst = value.AppendNumber(c.dst, float64(ms))
 		return
@@ -123,7 +123,7 @@ func (c *dateConverter) mayBe(t *Type, head value.Token) bool {
 		member := r
 		first, _ := member.Next()
 		_, isDate := parseDate(first)
-		fits := n >= 0 && (t.parts[n].beginsWith(first) || isDate && t.parts[n].isTime())
+		fits := n >= 0 && (t.parts[n].beginsWith(first) || isDate && t.parts[n].IsTime())
 		if !fits && first.Kind != value.Nil {
 			return false
 		}
@@ -142,12 +142,12 @@ func nextKey(r *value.Reader, head value.Token, i int) value.Token {
 	return key
 }
 
-// isTime reports whether Time is an alternative of the type.
-func (t *Type) isTime() bool {
+// IsTime reports whether Time is an alternative of the type.
+func (t *Type) IsTime() bool {
 	if t.kind != named && t.kind != union {
 		return false
 	}
-	return t.name == Time || slices.ContainsFunc(t.parts, (*Type).isTime)
+	return t.name == Time || slices.ContainsFunc(t.parts, (*Type).IsTime)
 }
 
 // parseDate returns the milliseconds since 1970 of a token that is a date.

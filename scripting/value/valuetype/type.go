@@ -52,12 +52,19 @@ func (t *Type) IsOptional() bool {
 
 // Literals returns the strings that the type lists.
 func (t *Type) Literals() (list []string) {
-	for _, part := range t.alternatives() {
+	for _, part := range t.Resolved() {
 		if part.kind == literal {
 			list = append(list, part.name)
 		}
 	}
 	return list
+}
+
+// IsText reports whether the type admits strings, and nothing else but nil.
+func (t *Type) IsText() bool {
+	parts := slices.DeleteFunc(t.Resolved(), func(p *Type) bool { return p.is("nil") })
+	isOther := func(p *Type) bool { return p.kind != literal && !p.is("string") }
+	return len(parts) > 0 && !slices.ContainsFunc(parts, isOther)
 }
 
 // String returns the type in the syntax of Parse.

@@ -132,8 +132,8 @@ func shortOperation(d core.Description, method, path string) object {
 		}
 		f.Name, f.Parameters = form.name, form.parameters
 		f.Annotations = slices.Clone(f.Annotations[:min(len(f.Annotations), len(f.Parameters))])
-		summaries, results = append(summaries, f.Signature()), append(results, resultSchema(f))
-		bodies = append(bodies, argumentsSchema(f, true))
+		summaries, results = append(summaries, f.Signature()), append(results, resultSchema(f, nil))
+		bodies = append(bodies, argumentsSchema(f, nil, true))
 		for i, name := range f.Parameters {
 			if !slices.Contains(names, name) {
 				names = append(names, name)

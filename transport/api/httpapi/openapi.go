@@ -23,13 +23,13 @@ func (x *exchange) openAPI() error {
 		return err
 	}
 	d.Name = cmp.Or(d.Name, "machine")
-	paths := object{}
+	paths, names := object{}, x.machine.NamesOf(d)
 	for _, f := range d.Functions {
 		kind := "commands"
 		if f.IsQuery {
 			kind = "queries"
 		}
-		paths[pathOn(x.named(), "/v1/"+kind+"/"+f.Name)] = pathOf(f, d.ChecksTypes)
+		paths[pathOn(x.named(), "/v1/"+kind+"/"+f.Name)] = pathOf(f, names, d.ChecksTypes)
 	}
 	for _, r := range table() {
 		method, path, _ := strings.Cut(r.pattern, " ")

@@ -10,23 +10,23 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
-// pathOf describes a command or query of the machine in OpenAPI.
-func pathOf(f core.Function, checksTypes bool) object {
-	post := operationOf("call_", f)
+// pathOf describes a command or query of the machine in OpenAPI. Its types may use names.
+func pathOf(f core.Function, names *valuetype.Names, checksTypes bool) object {
+	post := operationOf("call_", f, names)
 	if f.IsQuery {
-		post = operationOf("query_", f) // a command may have the same name
+		post = operationOf("query_", f, names) // a command may have the same name
 	}
-	post["requestBody"] = object{"content": inJSON(argumentsSchema(f, false))}
+	post["requestBody"] = object{"content": inJSON(argumentsSchema(f, names, false))}
 	post["x-parameters"] = append([]string{}, f.Parameters...) // properties have no order
 	post["x-variadic"] = f.IsVariadic || f.Parameters == nil
 	if !f.IsQuery {
 		return object{"post": post}
 	}
-	get, parameters := operationOf("get_", f), []object{}
+	get, parameters := operationOf("get_", f, names), []object{}
 	for i, name := range f.Parameters {
 		a := f.Annotation(i)
-		p := object{"name": name, "in": "query", "required": !valuetype.OrAny(a.Type).IsOptional()}
-		switch schema := parameterSchema(a); {
+		p := object{"name": name, "in": "query", "required": !names.OrAny(a.Type).IsOptional()}
+		switch schema := parameterSchema(a, names); {
 		case !checksTypes || schema["type"] == nil:
 			p["schema"] = object{"type": "string"}
 		case schema["type"] == "array" || schema["type"] == "object":
@@ -41,15 +41,15 @@ func pathOf(f core.Function, checksTypes bool) object {
 }
 
 // resultSchema returns the schema of the answer to a call.
-func resultSchema(f core.Function) object {
+func resultSchema(f core.Function, names *valuetype.Names) object {
 	if f.Result.Type == "" {
 		return ref("answer")
 	}
-	return answerSchema(withDescription(valuetype.OrAny(f.Result.Type).ResultSchema(), f.Result.Doc))
+	return answerSchema(withDescription(names.OrAny(f.Result.Type).ResultSchema(), f.Result.Doc))
 }
 
-func operationOf(prefix string, f core.Function) object {
-	answer := resultSchema(f)
+func operationOf(prefix string, f core.Function, names *valuetype.Names) object {
+	answer := resultSchema(f, names)
 	o := object{
 		"operationId": prefix + f.Name, "summary": f.Signature(), "responses": responses(answer),
 	}
@@ -70,13 +70,13 @@ func answerSchema(value object) object {
 // argumentsSchema returns the schema of the body of a call. If all parameters have types, it leaves
 // out the form of an array, so that generators make a plain structure of it. A short route also
 // takes ttl for ttl_ms.
-func argumentsSchema(f core.Function, isShort bool) object {
+func argumentsSchema(f core.Function, names *valuetype.Names, isShort bool) object {
 	isFixed := f.Parameters != nil && !f.IsVariadic
 	properties, required, isTyped := object{}, []string{}, isFixed
 	for i, name := range f.Parameters {
 		a := f.Annotation(i)
-		properties[name], isTyped = parameterSchema(a), isTyped && a.Type != ""
-		if !valuetype.OrAny(a.Type).IsOptional() {
+		properties[name], isTyped = parameterSchema(a, names), isTyped && a.Type != ""
+		if !names.OrAny(a.Type).IsOptional() {
 			required = append(required, name)
 		}
 	}
@@ -97,8 +97,8 @@ func argumentsSchema(f core.Function, isShort bool) object {
 	return object{"oneOf": []object{named, list}}
 }
 
-func parameterSchema(a core.Annotation) object {
-	t := valuetype.OrAny(a.Type)
+func parameterSchema(a core.Annotation, names *valuetype.Names) object {
+	t := names.OrAny(a.Type)
 	schema := t.ArgumentSchema()
 	if data, err := jsonvalue.Parse(nil, []byte(a.Default)); err == nil && t.Accepts(data) {
 		schema["default"] = json.RawMessage(a.Default)

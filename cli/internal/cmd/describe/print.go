@@ -3,13 +3,13 @@ package describe
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
-	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // PrintMachine prints each function with the first sentence of its comment.
@@ -30,9 +30,14 @@ func PrintMachine(w io.Writer, d core.Description) error {
 			slices.ContainsFunc(f.Annotations, func(a core.Annotation) bool { return a.Type != "" })
 	}
 	printRoutes(&b, d.Routes)
+	for i, name := range slices.Sorted(maps.Keys(d.Named)) {
+		if i == 0 {
+			b.WriteString("\nTypes:\n")
+		}
+		fmt.Fprintf(&b, "  %s = %s\n", name, d.Named[name])
+	}
 	if hasTypes && !d.ChecksTypes {
-		fmt.Fprintf(&b, "\nTypes are not checked. The line %q in the script turns that on.\n",
-			scripting.TypesDirective)
+		b.WriteString("\nTypes are not checked until the script runs in version 13 of the language.\n")
 	}
 	return write(w, b.String())
 }

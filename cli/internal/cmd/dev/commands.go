@@ -171,13 +171,15 @@ func (s *shell) complete(before []string) (candidates []string, hint string) {
 // completeCall completes the name of a function, or an argument whose type lists strings.
 func (s *shell) completeCall(before []string) (candidates []string, hint string) {
 	kind, before := calltext.CutKind(before)
-	for _, f := range s.machine.Load().Functions {
+	d := s.machine.Load()
+	for _, f := range d.Functions {
 		switch {
 		case kind != "" && f.IsQuery != (kind == "query"):
 		case len(before) == 0:
 			candidates = append(candidates, f.Name)
 		case f.Name == before[0]:
-			return valuetype.OrAny(f.Annotation(len(before) - 1).Type).Literals(), f.Signature()
+			t := valuetype.NamesOf(d.Named).OrAny(f.Annotation(len(before) - 1).Type)
+			return t.Literals(), f.Signature()
 		}
 	}
 	return candidates, ""

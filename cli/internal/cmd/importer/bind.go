@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/input/rowfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/definitions"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
@@ -20,6 +21,9 @@ const (
 	defaultCommand  = "put"
 	expiringCommand = "put_until" // for rows that expire
 )
+
+// enforcedFrom is the first version of the language that checks classes, and members that are null.
+const enforcedFrom = 13
 
 // maxCall bounds an encoded call, in bytes. It leaves room in a request for the batch and the user.
 const maxCall = 6<<20 - 16<<10
@@ -55,12 +59,14 @@ type binder struct {
 type command struct {
 	core.Function
 	types   []*valuetype.Type
-	isOfMap bool // it was chosen by the field rowfile.Map
+	checks  []func(name string, r *value.Reader) error // nil before enforcedFrom
+	isOfMap bool                                       // it was chosen by the field rowfile.Map
 	passing passing
 	claimed int // so many parameters at the end are for the fields of records; see claims
 
-	fields  []string // the columns of the last row
-	targets []int    // the parameter index for each of fields; -1: it is omitted
+	reader  value.Reader // of checkArgument, which would otherwise allocate one
+	fields  []string     // the columns of the last row
+	targets []int        // the parameter index for each of fields; -1: it is omitted
 }
 
 // newBinder returns a binder for the values of --command.
@@ -111,9 +117,12 @@ func findCommand(machine core.Description, name string) (*command, error) {
 		return nil, exit.Usagef("%s has no command %.64q; set --command to one of: %.1000s",
 			machine.Name, name, strings.Join(names, ", "))
 	}
-	c := &command{Function: f}
+	c, names := &command{Function: f}, valuetype.NamesOf(machine.Named)
 	for i := range f.Parameters {
-		c.types = append(c.types, valuetype.OrAny(f.Annotation(i).Type))
+		c.types = append(c.types, names.OrAny(f.Annotation(i).Type))
+		if machine.Language >= enforcedFrom {
+			c.checks = append(c.checks, definitions.CheckOf(c.types[i]))
+		}
 	}
 	return c, nil
 }
@@ -313,8 +322,7 @@ func (b *binder) check(c *command, line int) error {
 		if !b.checksTypes && (c.Annotation(i).Type == "" || isNumberForText(argument, c.types[i])) {
 			continue
 		}
-		r := value.NewReader(jsonvalue.Plain(argument))
-		if err := c.types[i].Check(name, &r); err != nil && b.checksTypes {
+		if err := c.checkArgument(i, argument); err != nil && b.checksTypes {
 			return err
 		} else if err != nil {
 			b.warn(c.Name+" "+name, "line %d: %v. The script does not check types, so such rows are "+
@@ -322,6 +330,16 @@ func (b *binder) check(c *command, line int) error {
 		}
 	}
 	return nil
+}
+
+// checkArgument returns an error unless an encoded argument, which may be missing, has its type.
+func (c *command) checkArgument(i int, argument []byte) error {
+	if c.checks == nil {
+		r := value.NewReader(jsonvalue.Plain(argument))
+		return c.types[i].Check(c.Parameters[i], &r)
+	}
+	c.reader = value.NewReader(argument)
+	return c.checks[i](c.Parameters[i], &c.reader)
 }
 
 // checkExpiry counts a call of expiringCommand that deletes its key. It returns an error for a

@@ -19,7 +19,8 @@ import (
 const zero, yes, emptyText = "\x00", "\xc3", "\xa0"
 
 // convert returns the argument for a field. The text of a cell is read as JSON if --type says so,
-// or if the type of the parameter allows no such text. An expiry time becomes milliseconds.
+// or if the type of the parameter allows no such text. An expiry time or a tidelock.Time becomes
+// milliseconds.
 func (b *binder) convert(f field, t *valuetype.Type, row *rowfile.Row) (_ []byte, err error) {
 	text, isText := rowfile.TextOf(f.Value)
 	from := len(b.buf)
@@ -32,7 +33,8 @@ func (b *binder) convert(f field, t *valuetype.Type, row *rowfile.Row) (_ []byte
 		return b.parse(text, b.number, row)
 	case f.as == asJSON:
 		return b.parse(text, b.anything, row)
-	case isExpires(f.Name) && !f.isInner && t.Accepts([]byte(zero)):
+	case isExpires(f.Name) && !f.isInner && t.Accepts([]byte(zero)),
+		t.IsTime() && !t.Accepts(f.Value):
 		b.buf, err = appendMilliseconds(b.buf, strings.TrimSpace(string(text)))
 		return b.buf[from:], err
 	case !f.IsCell:

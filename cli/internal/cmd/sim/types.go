@@ -14,13 +14,13 @@ import (
 type commandTypes map[string][]*valuetype.Type
 
 func typesOf(d core.Description) commandTypes {
-	types := commandTypes{}
+	types, names := commandTypes{}, valuetype.NamesOf(d.Named)
 	for _, f := range d.Functions {
 		if f.IsQuery || !d.ChecksTypes {
 			continue
 		}
 		for _, a := range f.Annotations {
-			types[f.Name] = append(types[f.Name], valuetype.OrAny(a.Type))
+			types[f.Name] = append(types[f.Name], names.OrAny(a.Type))
 		}
 	}
 	return types
