@@ -174,7 +174,7 @@ func (w *warned) losses(text string) string {
 }
 
 func TestRunningScriptWarnsOnceOfANilPrefixAndOfAKeyOfTheOtherType(t *testing.T) {
-	w := newWarned(t, NewestLanguage, `local m = state.map("m", { indexes = { i = { "a", "b" } } })
+	w := newWarned(t, 12, `local m = state.map("m", { indexes = { i = { "a", "b" } } })
 return { name = "x", version = 1, commands = {
   put = function(k) m:set(k, { a = 1, b = 2 }) return 1 end,
   find = function(a, b) return m:keys { by = "i", prefix = { a, b } } end,

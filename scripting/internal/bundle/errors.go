@@ -13,7 +13,8 @@ type ScriptError struct {
 	Line    int // zero: the whole script
 	Message string
 
-	name string // of a warning; see Warn
+	name      string // of a warning; see Warn
+	isInDoubt bool   // see Doubt
 }
 
 // Error reads file:line: message.

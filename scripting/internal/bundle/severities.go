@@ -8,7 +8,7 @@ const (
 	// Advice is a probable mistake, or one for which the call fails. It fails check --strict.
 	Advice Severity = iota
 	// Mistake is sure to give wrong data, or to fail a call that was right in an earlier version of
-	// the language. From version 13 on it is an error, so its rule must never apply to right code.
+	// the language. From version 13 on it is an error, so its rule must Doubt what may be right.
 	Mistake
 	// Note names right code whose meaning a version of the language has changed. It fails nothing.
 	Note
@@ -44,6 +44,7 @@ var Severities = map[string]Severity{
 	"missing-field":      Advice,
 	"moved-webhook":      Advice,
 	"new-argument":       Advice,
+	"nil-prefix":         Advice,
 	"not-a-table":        Advice,
 	"not-in-query":       Advice,
 	"not-utf8":           Advice,
@@ -76,9 +77,16 @@ var Severities = map[string]Severity{
 	"guarded-query":  Note,
 
 	"nil-bound":      Deleted,
-	"nil-prefix":     Deleted,
 	"optional-bound": Deleted,
 }
 
 // SeverityOf returns the severity of a warning.
-func SeverityOf(w *ScriptError) Severity { return Severities[w.name] }
+func SeverityOf(w *ScriptError) Severity {
+	if w.isInDoubt {
+		return Advice
+	}
+	return Severities[w.name]
+}
+
+// Doubt makes a warning Advice, because its rule has met a form that right code has too.
+func Doubt(w *ScriptError) { w.isInDoubt = true }

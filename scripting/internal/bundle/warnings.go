@@ -12,7 +12,7 @@ var ignore = quote.Pattern(
 
 // Warn returns a warning. Its message ends with its name in brackets.
 func Warn(name, file string, line int, message string) *ScriptError {
-	return &ScriptError{file, line, message + " [" + name + "]", name}
+	return &ScriptError{file, line, message + " [" + name + "]", name, false}
 }
 
 // NameOf returns the name of a warning, or an empty string for an error.

@@ -22,6 +22,9 @@ func (w *flow) checkCalls() {
 	topics := w.topics()
 	for _, f := range w.frames {
 		for _, c := range f.calls {
+			if w.Rules.WrittenNils {
+				w.checkNils(c)
+			}
 			if c.builtin == nil {
 				continue
 			}
@@ -33,8 +36,6 @@ func (w *flow) checkCalls() {
 				w.checkCommand(c, 2, sortedKeys(w.Internal), c.builtin.ShortName()+
 					": internal has no function '%s'")
 				w.checkDeadline(c)
-			case "map:remove":
-				w.checkBounds(c)
 			case "pairs", "ipairs", "next":
 				w.checkIsTable(claim{f.tree, c.expr, c.name()}, w.argument(c, 0))
 			case "wait":
@@ -97,6 +98,26 @@ func (w *flow) checkCount(c *call) {
 	default:
 		w.reject(claim, language.IgnoredArgument, "%s", g.Ignoring(c.firstSurplus(used)))
 	}
+	if c.mayBeGeneric() || g.Most == 0 && c.expr.Receiver != nil && len(c.args) == 1 { // ctx:now()
+		w.doubt(claim)
+	}
+}
+
+// mayBeGeneric reports whether a call reaches its built-in function by another name, as code does
+// that calls whatever function it is given.
+func (c *call) mayBeGeneric() bool {
+	function := c.expr.Func
+	if c.isProtected {
+		function = argument(c.expr, 0)
+	}
+	name := c.expr.Method
+	switch e := c.in.original(function).(type) {
+	case *ast.AttrGetExpr:
+		name = textOf(e.Key)
+	case *ast.IdentExpr:
+		name = c.in.global(e)
+	}
+	return !strings.HasSuffix("."+strings.ReplaceAll(c.name(), ":", "."), "."+name)
 }
 
 // isOfTable reports whether the first argument of a call is the built-in table or the library that
@@ -228,6 +249,9 @@ func (w *flow) checkOptions(c *call) {
 	for _, o := range w.optionsIn(w.argument(c, g.OptionsAt), c.in.tree, c.expr) {
 		w.choose(o.claim, g.Options, language.UnknownOption, "%s has no option '%s'", g.ShortName(),
 			o.name)
+		if c.in.parent(o.node) != c.arg(g.OptionsAt) { // the table may serve something else too
+			w.doubt(o.claim)
+		}
 		for _, text := range o.values.names() {
 			claim := claimOf(text, c.in.tree, c.expr)
 			if names := language.OptionValues(o.name); names != nil {
@@ -272,6 +296,7 @@ func (w *flow) checkLibraryCall(c *call) {
 		if choice, ok := c.builtin.Library.Fields[i]; ok {
 			for _, o := range w.optionsIn(w.argument(c, i), c.in.tree, c.expr) {
 				judge(o.claim, choice, language.UnknownOption)
+				w.doubt(o.claim)
 			}
 		}
 	}
@@ -320,6 +345,7 @@ func (w *flow) checkResponses() {
 			for _, o := range w.optionsIn(w.returned(&call{callee: f}, 0), f.tree, f.expr) {
 				w.choose(o.claim, language.ResponseFields[:], language.UnknownOption,
 					"a response has no field '%s'", o.name)
+				w.doubt(o.claim)
 			}
 		}
 	}

@@ -2,60 +2,124 @@ package lint
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/yuin/gopher-lua/ast"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
-// checkBounds looks for a bound or prefix of remove that may be nil, and that the script has not
-// looked at: a result of tonumber, or an argument that a client can leave out.
-func (w *flow) checkBounds(c *call) {
-	judge := func(option string, e ast.Expr) (mayBeNil bool) {
-		var source any = e
-		if v := c.in.variableOf(e); v != nil && len(v.uses) == 1 {
-			source = c.in.valueOf(e)
-		}
-		switch claim := (claim{c.in.tree, e, option}); {
-		case c.in.callOf(source, "tonumber") != nil:
-			w.reject(claim, "nil-bound", "tonumber returns nil for text that is no "+
-				"number, and remove then deletes as if it had no %s; write tonumber(text) or "+
-				`fail("bad_arguments")`, option)
-		case w.isOptionalArgument(c.in.tree, e):
-			w.reject(claim, "optional-bound", "%s is nil if a client leaves it out, and remove then "+
-				`deletes as if it had no %s; write %[1]s or fail("bad_arguments")`, describe(e), option)
-		default:
-			return false
-		}
-		return true
+// This file names the calls that fail with lua.Rules.WrittenNils.
+
+// checkNils looks for nil where it once deleted a row or widened a range.
+func (w *flow) checkNils(c *call) {
+	whole := claim{c.in.tree, c.expr, "nil" + strconv.Itoa(len(c.args))} // as in checkCount
+	switch name := c.name(); {
+	case name == "map:set" && len(c.args) == 2 && !isMulti(c.arg(1)):
+		w.reject(whole, "written-nil", "set fails without a value; to delete the row, call delete(key)")
+	case name == "map:set":
+		w.checkStored(c, whole, c.arg(2))
+	case name == "map:remove" && isUnbounded(c):
+		w.reject(whole, "unbounded-remove", "remove fails without a bound; to delete every row, write "+
+			"remove { all = true }")
+	default:
+		w.accept(whole)
 	}
-	options := c.in.valueOf(c.arg(1))
-	judge("from", fieldOf(options, "from"))
-	judge("to", fieldOf(options, "to"))
-	if prefix, ok := c.in.valueOf(fieldOf(options, "prefix")).(*ast.TableExpr); ok {
-		// Only nils at the end shorten a prefix, and remove refuses an empty one.
-		for i := len(prefix.Fields) - 1; i > 0; i-- {
-			if !judge("such value in prefix", prefix.Fields[i].Value) {
-				break
+	if items, ok := c.in.soleValue(c.arg(1)).(*ast.TableExpr); ok && c.name() == "map:set_all" {
+		for _, item := range items.Fields {
+			if !is[*ast.NilExpr](item.Value) { // it makes no item
+				w.checkStored(c, claim{c.in.tree, item.Value, "nil"}, item.Value)
 			}
 		}
 	}
-	judge("prefix", fieldOf(options, "prefix"))
+	if c.builtin != nil && len(c.builtin.Options) > 0 {
+		w.checkBounds(c)
+	}
 }
 
-// isOptionalArgument reports whether an expression is a parameter of a command, or a field of such
-// a parameter, that neither the nodes nor the command require.
-func (c *checker) isOptionalArgument(t *tree, e ast.Expr) bool {
-	field := ""
+// checkStored judges the value of a row.
+func (w *flow) checkStored(c *call, at claim, value ast.Expr) {
+	const advice = "to delete the row, call delete(key)"
+	method := c.builtin.ShortName()
+	if name := c.in.global(c.in.soleValue(value)); name == "json.null" || name == "cjson.null" {
+		w.reject(at, "written-nil", "%s fails if the value is %s; %s", method, name, advice)
+	} else if !w.checkNil(at, value, method+" fails if the value is nil", advice) {
+		w.accept(at)
+	}
+}
+
+// checkBounds judges the options of a removal, and the prefix of any call.
+func (w *flow) checkBounds(c *call) {
+	options, ok := c.in.soleValue(c.arg(c.builtin.OptionsAt)).(*ast.TableExpr)
+	if !ok {
+		return
+	}
+	fails := c.builtin.ShortName() + " fails if "
+	isRemoval := c.name() == "map:remove" || c.name() == "map:remove_value"
+	for _, f := range options.Fields {
+		if name := textOf(f.Key); name == "prefix" || isRemoval && name != "" {
+			w.checkNil(claim{c.in.tree, f.Value, "nil"}, f.Value, fails+name+" is nil",
+				"set the option only if there is a value")
+		}
+	}
+	if prefix, ok := c.in.soleValue(fieldOf(options, "prefix")).(*ast.TableExpr); ok {
+		for _, f := range prefix.Fields {
+			w.checkNil(claim{c.in.tree, f.Value, "nil"}, f.Value, fails+"the prefix has nil",
+				"add a value to the prefix only if there is one")
+		}
+	}
+}
+
+// checkNil rejects an expression that is meant to be nil at times, and reports whether it has.
+func (w *flow) checkNil(at claim, e ast.Expr, problem, advice string) bool {
+	value := at.soleValue(e)
+	if either, ok := value.(*ast.LogicalOpExpr); ok && either.Operator == "or" {
+		value = either.Rhs
+	}
+	switch {
+	case is[*ast.NilExpr](value):
+		w.reject(at, "written-nil", "%s; %s", problem, advice)
+	case w.isOptionalArgument(at.tree, e):
+		w.reject(at, "optional-nil", "%s is optional, and %s; %s", describe(e), problem, advice)
+	default:
+		return false
+	}
+	return true
+}
+
+// isUnbounded reports whether the options of a call of remove surely say nothing of which rows.
+func isUnbounded(c *call) bool {
+	options, ok := c.in.soleValue(c.arg(1)).(*ast.TableExpr)
+	mayNarrow := func(f *ast.Field) bool {
+		return !slices.Contains([]string{"by", "open", "reverse"}, textOf(f.Key))
+	}
+	return len(c.args) == 1 && c.expr.Receiver != nil ||
+		ok && !slices.ContainsFunc(options.Fields, mayNarrow)
+}
+
+// soleValue follows the copies that have no other use, which could test or change the value.
+func (t *tree) soleValue(e ast.Expr) ast.Expr {
+	for range maxAliases {
+		if v := t.variableOf(e); v.isCopy() && len(v.uses) == 1 {
+			e = v.value
+		}
+	}
+	return e
+}
+
+// isOptionalArgument reports whether an expression is a parameter of a command or a query, or a
+// field of one, that is declared optional and that the function does not test.
+func (c *checker) isOptionalArgument(t *tree, use ast.Expr) bool {
+	e, field := use, ""
 	if get, ok := t.original(e).(*ast.AttrGetExpr); ok && textOf(get.Key) != "" {
 		e, field = get.Object, textOf(get.Key)
 	}
 	v := t.variableOf(t.original(e))
-	if v == nil || v.isAssigned || t.mayBeStrict(v.owner) {
+	if v == nil || v.isAssigned {
 		return false
 	}
-	mayTest := func(use *ast.IdentExpr) bool { return t.mayTest(use, field) }
-	return !slices.ContainsFunc(v.uses, mayTest) && c.acceptsNil(v, field)
+	mayTest := func(other *ast.IdentExpr) bool { return t.mayTest(other, field, use) }
+	return !slices.ContainsFunc(v.uses, mayTest) && c.isOptional(v, field)
 }
 
 // isCopy reports whether a variable always has the value of the expression in its declaration.
@@ -72,39 +136,33 @@ func (t *tree) original(e ast.Expr) ast.Expr {
 	return e
 }
 
-// mayBeStrict reports whether a function may be passed to strict, which requires all arguments.
-func (t *tree) mayBeStrict(f *ast.FunctionExpr) bool {
-	return slices.ContainsFunc(t.nodes, func(node any) bool {
-		call := t.callOf(node, "strict")
-		return call != nil && (!is[*ast.FunctionExpr](argument(call, 0)) || argument(call, 0) == f)
-	})
-}
-
 // mayTest reports whether a use of a variable may notice that it is nil or, if field is not empty,
-// that this field is nil. Only a table constructor, a return statement and a copy that is used
-// like this are sure not to notice.
-func (t *tree) mayTest(use ast.Expr, field string) bool {
+// that this field is nil. Only the use that is judged, a table constructor, a return statement and
+// a copy that is used like this are sure not to notice.
+func (t *tree) mayTest(use ast.Expr, field string, judged ast.Expr) bool {
 	if get, ok := t.parent(use).(*ast.AttrGetExpr); ok && field != "" && textOf(get.Key) != "" {
-		return textOf(get.Key) == field && t.mayTest(get, "")
+		return textOf(get.Key) == field && t.mayTest(get, "", judged)
 	}
 	if is[*ast.LocalAssignStmt](t.parent(use)) {
 		for _, v := range t.named {
 			if v.isCopy() && v.value == use {
-				return slices.ContainsFunc(v.uses, func(u *ast.IdentExpr) bool { return t.mayTest(u, field) })
+				mayTest := func(u *ast.IdentExpr) bool { return t.mayTest(u, field, judged) }
+				return slices.ContainsFunc(v.uses, mayTest)
 			}
 		}
 	}
-	return !is[*ast.TableExpr](t.parent(use)) && !is[*ast.ReturnStmt](t.parent(use))
+	return use != judged && !is[*ast.TableExpr](t.parent(use)) && !is[*ast.ReturnStmt](t.parent(use))
 }
 
-// acceptsNil reports whether a variable is a parameter of a command that the nodes call also if
-// the argument, or a field of the argument, is missing.
-func (c *checker) acceptsNil(v *variable, field string) bool {
+// isOptional reports whether a variable is a parameter of a command or a query whose type, or that
+// of a field, is optional.
+func (c *checker) isOptional(v *variable, field string) bool {
 	for _, d := range c.Description.Functions {
+		kind := script.Command
 		if d.IsQuery {
-			continue
+			kind = script.Query
 		}
-		f, ok := c.find(script.Command, d.Name)
+		f, ok := c.find(kind, d.Name)
 		i := slices.Index(f.params[f.expr], v)
 		if !ok || i < 0 {
 			continue
@@ -113,14 +171,11 @@ func (c *checker) acceptsNil(v *variable, field string) bool {
 		if text == "" && i < len(d.Annotations) {
 			text = d.Annotations[i].Type
 		}
-		if !c.Description.ChecksTypes || text == "" || text == "any" {
-			return true
-		}
 		declared := c.types.all.Names.OrAny(text)
 		if field != "" {
 			declared = declared.Field(field)
 		}
-		return declared != nil && declared.IsOptional()
+		return declared != nil && declared.IsOptional() && declared.String() != "any"
 	}
 	return false
 }

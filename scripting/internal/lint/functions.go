@@ -85,6 +85,10 @@ func (c *checker) checkCursor(f function) {
 		if call := f.methodOf(last, "page", "scan"); call != nil && !call.AdjustRet {
 			c.warn("lost-cursor", f.tree, statement, "%s returns only the rows of %s and drops the cursor, "+
 				"so the first page looks like the last; return both in a table", f.name, call.Method)
+			first := f.original(argument(call, 0))
+			isFirstPage := is[ast.ConstExpr](first) ||
+				is[*ast.TableExpr](first) && fieldOf(first, "after") == nil
+			c.doubtIf(isFirstPage && is[*ast.ReturnStmt](f.parent(call))) // it may want no more
 		}
 	}
 }

@@ -41,7 +41,8 @@ type checker struct {
 // have not silenced any yet.
 func Warnings(s Subject, file string) []*bundle.ScriptError {
 	c := newChecker(s, file)
-	isReadOnly := c.readOnly()
+	w := c.follow()
+	isReadOnly := c.readOnly(w)
 	for _, t := range c.trees {
 		for _, node := range t.nodes {
 			c.checkSyntax(t, node)
@@ -54,7 +55,7 @@ func Warnings(s Subject, file string) []*bundle.ScriptError {
 	c.checkFunctions()
 	c.checkRoutes()
 	c.checkSchedules()
-	if w := c.follow(); w != nil {
+	if w != nil {
 		w.checkGlobals()
 		w.checkFields()
 		w.checkCalls()
@@ -83,6 +84,13 @@ func newChecker(s Subject, file string) *checker {
 func (c *checker) warn(name string, t *tree, at any, format string, args ...any) {
 	line := max(1, at.(ast.PositionHolder).Line())
 	c.warnings = append(c.warnings, bundle.Warn(name, t.file, line, fmt.Sprintf(format, args...)))
+}
+
+// doubtIf makes the last warning advice if a condition holds; see bundle.Doubt.
+func (c *checker) doubtIf(mayBeRight bool) {
+	if mayBeRight {
+		bundle.Doubt(c.warnings[len(c.warnings)-1])
+	}
 }
 
 // treeOf returns the tree of a module, or else that of the main file.

@@ -136,6 +136,9 @@ func (c *fieldChecker) check(a access, object fact) {
 	case object.kind == textKind && !a.isCalled && !is[*ast.StringExpr](a.object):
 		c.reject(a.claim, "string-field", "%s is a string, which has no fields%s", describe(a.object),
 			decodingAdvice(a.object))
+		if decodingAdvice(a.original(a.object)) == "" || !is[*ast.AttrGetExpr](a.original(a.object)) {
+			c.doubt(a.claim) // a function may take a string or a table
+		}
 	case a.name == "":
 		c.accept(a.claim)
 	case t != nil && !lacks(t, a.name):

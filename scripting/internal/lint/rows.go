@@ -22,6 +22,7 @@ func (c *checker) checkRows(t *tree, isReadOnly map[*ast.FunctionExpr]bool) {
 		if change := lostChange(t, v); change != nil && mayStore(change) {
 			c.warn("lost-change", t, change, "%s is a copy of what is stored, and this change is lost; "+
 				"store it with set", v.name)
+			c.doubtIf(isOnlyPrepared(t, v))
 		}
 	}
 	for _, node := range t.nodes {
@@ -37,8 +38,56 @@ func (c *checker) checkRows(t *tree, isReadOnly map[*ast.FunctionExpr]bool) {
 		if isEntryKey(t, call.Args[0]) {
 			c.warn("entry-as-key", t, call.Receiver, "ctx.index() is equal for all commands of an import "+
 				"or a pipeline, so their rows overwrite each other; take the key from a counter")
+			c.doubtIf(c.mayBeOnePerEntry(t, call))
 		}
 	}
+}
+
+// mayBeOnePerEntry reports whether a call of set may mean to keep one row for each entry: its value
+// is a constant, the script reads the row of the entry first, or only a push or rollback runs it.
+func (c *checker) mayBeOnePerEntry(t *tree, set *ast.FuncCallExpr) bool {
+	for _, kind := range []script.Kind{script.Migrate, script.Rollback} {
+		if f, ok := c.find(kind, ""); ok && f.tree == t && t.contains(f.expr, set) {
+			return true
+		}
+	}
+	return is[ast.ConstExpr](set.Args[1]) || slices.ContainsFunc(t.nodes, func(node any) bool {
+		read := t.methodOf(node, "get", "has")
+		return read != nil && t.isSame(read.Receiver, set.Receiver) && isEntryKey(t, argument(read, 0))
+	})
+}
+
+// isOnlyPrepared reports whether each change of a copy may only prepare a field for a later read, as
+// a default or a conversion does. One that adds to the field is meant to last.
+func isOnlyPrepared(t *tree, v *variable) bool {
+	for i, use := range v.uses {
+		path := pathOf(t, use)
+		if !isChanged(t, path) || isDefaulted(t, path) {
+			continue
+		}
+		isRead := func(later *ast.IdentExpr) bool {
+			return t.isSame(pathOf(t, later), path) && !isChanged(t, pathOf(t, later))
+		}
+		s, ok := t.parent(path).(*ast.AssignStmt)
+		if !ok || !slices.ContainsFunc(v.uses[i+1:], isRead) || addsTo(t, s.Rhs[0], path) {
+			return false
+		}
+	}
+	return true
+}
+
+// addsTo reports whether a value combines a path with something else.
+func addsTo(t *tree, value, path ast.Expr) bool {
+	call, isCall := value.(*ast.FuncCallExpr)
+	combines := is[*ast.ArithmeticOpExpr](value) || is[*ast.StringConcatOpExpr](value) ||
+		isCall && len(call.Args) > 1 && call.Receiver == nil
+	isPath := func(node any) bool { return is[*ast.AttrGetExpr](node) && t.isSame(node, path) }
+	return combines && slices.ContainsFunc(t.below(value), isPath)
+}
+
+// isSame reports whether two nodes are written alike.
+func (t *tree) isSame(a, b any) bool {
+	return len(t.below(a)) == len(t.below(b)) && slices.Equal(t.shape(a), t.shape(b))
 }
 
 // isCopy reports whether a variable holds a value that was read from a collection.
@@ -116,7 +165,7 @@ func isDefaulted(t *tree, path ast.Expr) bool {
 		return false
 	}
 	either, ok := s.Rhs[0].(*ast.LogicalOpExpr)
-	return ok && either.Operator == "or" && slices.Equal(t.shape(either.Lhs), t.shape(path))
+	return ok && either.Operator == "or" && t.isSame(either.Lhs, path)
 }
 
 // endsHere reports whether a field of v is read only for a test, for the result of the function, or
@@ -187,10 +236,19 @@ func isEntryKey(t *tree, key ast.Expr) (hasIndex bool) {
 	return hasIndex
 }
 
-// readOnly returns the queries, the routes that are queries, and the invariant. What they change
-// can only be meant for themselves.
-func (c *checker) readOnly() map[*ast.FunctionExpr]bool {
+// readOnly returns the queries, the routes that are queries, the invariant and, if w is not nil, the
+// functions that only these call. What they change can only be meant for themselves.
+func (c *checker) readOnly(w *flow) map[*ast.FunctionExpr]bool {
 	all := map[*ast.FunctionExpr]bool{}
+	if w != nil {
+		only := (&typeChecker{flow: w, callers: w.callersOf()}).reachedOnly(slices.Concat(
+			w.framesOf(script.Query, sortedKeys(c.Queries)), w.routeFrames(true),
+			w.framesOf(script.Invariant, []string{""})))
+		for _, f := range w.frames {
+			soFar, isKnown := all[f.expr]
+			all[f.expr] = only[f] && (soFar || !isKnown)
+		}
+	}
 	for _, f := range findAll(c, script.Query, c.Queries) {
 		all[f.expr] = true
 	}

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/yuin/gopher-lua/ast"
 )
@@ -18,6 +19,7 @@ func (c *checker) checkSyntax(t *tree, node any) {
 	}
 	for _, key := range repeatedKeys(node) {
 		c.warn("repeated-key", t, key, "the table has the key %q already; the last one counts", key.Value)
+		c.doubtIf(t.hasOneValue(node.(*ast.TableExpr), key.Value))
 	}
 	if call := t.callOf(node, "wait"); call != nil && isProtected(t, call) {
 		c.warn("wait-returns", t, call.Func, "wait returns at once within pcall, so nobody waits; call "+
@@ -63,6 +65,14 @@ func repeatedKeys(node any) (keys []*ast.StringExpr) {
 		}
 	}
 	return keys
+}
+
+// hasOneValue reports whether all fields of a constructor with a key have the same expression.
+func (t *tree) hasOneValue(table *ast.TableExpr, key string) bool {
+	first := fieldOf(table, key)
+	return !slices.ContainsFunc(table.Fields, func(f *ast.Field) bool {
+		return textOf(f.Key) == key && !t.isSame(f.Value, first)
+	})
 }
 
 // declares returns the function of a call like library("time", 1) or state.random(), or else "".

@@ -37,6 +37,13 @@ func (v verdicts) reject(c claim, warning, format string, args ...any) {
 	}
 }
 
+// doubt makes the warning about a claim advice, if there is one; see bundle.Doubt.
+func (v verdicts) doubt(c claim) {
+	if v[c] != nil {
+		bundle.Doubt(v[c])
+	}
+}
+
 // choose accepts a claim that is one of some names. Otherwise the message gets the nearest.
 func (v verdicts) choose(c claim, names []string, warning, format string, args ...any) {
 	if slices.Contains(names, c.name) {

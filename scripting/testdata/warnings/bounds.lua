@@ -1,18 +1,37 @@
-local m = state.map("m", { indexes = { by = { "a", "b" } } })
+local m, v = state.map("m", { indexes = { by = { "a", "b" } } }), state.value("v")
+
+local function clear(store, key) store:set(key, nil) end
 
 return { name = "bounds", version = 1, commands = { all = function(text, list)
-  m:set(1, { a = 1, b = 2 })
-  m:remove { to = tonumber(text) } -- want nil-bound
-  m:remove { from = tonumber(text), to = 5 } -- want nil-bound
-  m:remove { by = "by", prefix = { 1, tonumber(text) } } -- want nil-bound
-  m:remove { by = "by", prefix = { tonumber(text) } }
-  m:remove { by = "by", prefix = { tonumber(text), 2 } }
-  local untested, tested = tonumber(text), tonumber(text)
-  m:remove { to = untested } -- want nil-bound
+  m:set(1, { a = 1, b = nil })
+  m:set(1, nil) -- want written-nil
+  m:set(1) -- want written-nil
+  m:set(1, json.null) -- want written-nil
+  m:set(1, text and 1 or nil) -- want written-nil
+  m:set_all { a = 1, b = json.null } -- want written-nil
+  clear(v)
+  v:set(nil)
+  m:set(unpack(list))
+  list:set(1, nil)
+  local untested, tested = text and 1 or nil, text and 1 or nil
+  m:set(1, untested) -- want written-nil
+  if tested then m:set(1, tested) end
 
-  if tested then m:remove { to = tested } end
-  m:remove { to = tonumber(text) or fail("bad_arguments") }
-  m:remove { to = assert(tonumber(text)) }
-  m:count { to = tonumber(text) }
-  list:remove { to = tonumber(text) }
+  m:remove {} -- want unbounded-remove
+  m:remove() -- want unbounded-remove
+  m:remove { by = "by", reverse = true } -- want unbounded-remove
+  m:remove { all = true }
+  m:remove { limit = 10 }
+  m:remove { [text] = 1 }
+  m:remove(list)
+  list:remove {}
+  local filled = {}
+  filled.to = text
+  m:remove(filled)
+
+  m:remove { from = nil, to = 5 } -- want written-nil
+  m:keys { by = "by", prefix = { 1, nil } } -- want written-nil
+  m:keys { by = "by", prefix = text and { text } or nil } -- want written-nil
+  m:keys { from = nil, after = text and text or nil }
+  m:remove { to = tonumber(text) } -- tidelock: ignore nil-bound
 end } }
