@@ -18,12 +18,16 @@ const TypesDirective = comments.Directive
 // Admit returns why a leader must not propose a command, or nil. Nodes stop at a command that needs
 // a version of the language or a library which they do not have. Admit also refuses arguments
 // that lack the types which the running script enforces, and a request that was matched by other
-// routes than those of that script. It may be called from any goroutine.
+// routes than those of that script. It refuses a push or an upgrade for which Vet returns an error.
+// It may be called from any goroutine.
 func (m *Machine) Admit(data []byte) *core.Failure {
 	if language := Needs(data); language != 0 && !installed.KnowsLanguage(language) {
 		return script.Failed(Refused, installed.LanguageError(language).Error()).Failure
 	}
 	if f := admitLibraries(m.installed.Load(), data); f != nil {
+		return f
+	}
+	if f := admitScript(m.installed.Load(), data); f != nil {
 		return f
 	}
 	if f := admitRoute(m.installed.Load(), data); f != nil {

@@ -21,13 +21,14 @@ type Finding struct {
 	Warning bool // the script can run, but probably has a mistake
 }
 
-// Name returns the name of a warning, such as lost-change, with which its message ends in brackets.
-// The comment "-- tidelock: ignore NAME" silences it. An error has no name.
+// Name returns the name of the rule, such as lost-change, with which the message ends in brackets.
+// The comment "-- tidelock: ignore NAME" silences it. An error for which New refuses the script has
+// no name.
 func (f Finding) Name() string { return bundle.NameOf(f.ScriptError) }
 
-// Check returns the errors for which New would refuse a script or, without errors, warnings, each
-// with file and line. A syntax error hides the errors after it, and errors in the source hide those
-// that only running it finds. The script is checked in NewestLanguage.
+// Check returns the errors for which New or Vet would refuse a script, and warnings, each with file
+// and line. A syntax error hides the errors after it, and errors in the source hide those that only
+// running it finds. The script is checked in NewestLanguage.
 func Check(src Source) []Finding { return CheckIn(src, NewestLanguage) }
 
 // CheckIn is Check for a version of the language. A version that this program does not run is an
@@ -38,26 +39,29 @@ func CheckIn(src Source, language uint32) []Finding {
 		return []Finding{{&ScriptError{File: src.Name, Message: message}, false}}
 	}
 	var found []Finding
-	add := func(problems []*ScriptError, warning bool) {
+	add := func(problems []*ScriptError) {
 		for _, problem := range problems {
-			found = append(found, Finding{problem, warning})
+			found = append(found, Finding{problem, false})
 		}
 	}
 	links := installed.LocalLinks(openRegistered)
 	program, err := installed.Compile(src.Name, src.Text, language, links)
-	add(bundle.Problems(bundle.Explain(src.Name, src.Text, err)), false)
+	add(bundle.Problems(bundle.Explain(src.Name, src.Text, err)))
 	if program != nil {
 		s, err := program.Load()
 		if s != nil || len(found) == 0 { // otherwise the error follows from those found already
-			add(lint.NameVersions(bundle.Problems(err), language, NewestLanguage), false)
+			add(lint.NameVersions(bundle.Problems(err), language, NewestLanguage))
 		}
 		if s != nil {
 			if err := checkLocalZones(src.Name, s); err != nil {
-				add([]*ScriptError{err.ScriptError}, false)
+				add([]*ScriptError{err.ScriptError})
 			}
 			ignored, err := installed.BindTypes(s, src.Name, src.Text)
-			add(bundle.Problems(err), false)
-			add(warningsOf(s, src, ignored), true)
+			add(bundle.Problems(err))
+			for _, w := range warningsOf(s, src, ignored) {
+				isError := language >= vettedLanguage && bundle.SeverityOf(w) == bundle.Mistake
+				found = append(found, Finding{w, !isError})
+			}
 		}
 	}
 	slices.SortStableFunc(found, func(a, b Finding) int {

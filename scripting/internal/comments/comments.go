@@ -204,7 +204,7 @@ func prose(lines []string) string {
 	var kept []string
 	for _, line := range lines {
 		text := strings.TrimSpace(strings.TrimLeft(line, "- \t"))
-		if !strings.HasPrefix(text, "@") && !strings.HasPrefix(text, "tidelock: ignore ") &&
+		if !strings.HasPrefix(text, "@") && !strings.HasPrefix(text, "tidelock: ignore") &&
 			!directive().MatchString(line) {
 			kept = append(kept, text)
 		}
