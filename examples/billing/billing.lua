@@ -1,5 +1,4 @@
 -- Subscriptions that are billed each month, for each member, through Stripe.
--- tidelock: check types
 
 ---@class Subscription
 ---@field plan "basic"|"pro"

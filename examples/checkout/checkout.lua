@@ -1,8 +1,6 @@
 -- checkout: sells seats. An order takes a seat, charges the buyer and has a ticket issued. If a
 -- service refuses or does not answer in time, the order undoes what may have happened.
 
--- tidelock: check types
-
 local flow = require("flow")
 
 ---@class Order

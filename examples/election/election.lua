@@ -1,6 +1,5 @@
 -- election: one leader among the instances of each service. When its lease ends, the candidate that
 -- has waited longest takes over. Changes are emitted on the topic "leader".
--- tidelock: check types
 
 ---@class Service
 ---@field epoch integer

@@ -1,5 +1,4 @@
 -- flags: features that are on for a share of the users. Changes are emitted on the topic "flag".
--- tidelock: check types
 
 local flags = state.map("flags") -- from name to percent
 

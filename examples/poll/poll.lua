@@ -1,5 +1,4 @@
 -- poll: questions with options. Each voter has one vote in a poll, and may change it.
--- tidelock: check types
 
 ---@class Poll
 ---@field id integer

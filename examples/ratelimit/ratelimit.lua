@@ -1,5 +1,4 @@
 -- ratelimit: a token bucket for each key, shared by all servers of a service.
--- tidelock: check types
 
 ---@class Bucket
 ---@field full_at tidelock.Time

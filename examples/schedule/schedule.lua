@@ -1,5 +1,4 @@
 -- schedule: jobs that run at the times of a cron expression. Clients watch the topic "ran".
--- tidelock: check types
 
 ---@class Job
 ---@field schedule string

@@ -163,7 +163,7 @@ func TestEditsFitTheExamples(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"products", "orders"} {
-		if !regexp.MustCompile(`state\.map\("` + name + `", { checked = true`).Match(text) {
+		if !regexp.MustCompile(`tidelock\.Map<\w+>.*\nlocal ` + name + ` = state`).Match(text) {
 			t.Errorf("version 2 does not check the rows of %s", name)
 		}
 	}

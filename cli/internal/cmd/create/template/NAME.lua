@@ -1,10 +1,9 @@
 -- Keeps a stock of items, and never sells more than there is.
--- tidelock: check types
 
 ---@type tidelock.Map<integer>
-local stock = state.map("stock", { checked = true }) -- from item to count
+local stock = state.map("stock") -- from item to count
 ---@type tidelock.Map<integer>
-local totals = state.map("totals", { checked = true }) -- "received" and "sold"
+local totals = state.map("totals") -- "received" and "sold"
 
 local commands, queries = {}, {}
 

@@ -15,7 +15,7 @@
 
 ---@type tidelock.Map<Order>
 local orders = state.map("orders", {
-  changes = true, indexes = { placed = { "placed" }, status = { "status" } },
+  checked = false, changes = true, indexes = { placed = { "placed" }, status = { "status" } },
 })
 local lines = state.map("lines", { of = orders })
 local visits = state.map("visits", { expires = true, indexes = { at = { "at" }, day = { "day" } } })
