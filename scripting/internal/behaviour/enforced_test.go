@@ -120,6 +120,35 @@ func TestTimersAndCallbacksHaveTheirTypes(t *testing.T) {
 	l.expect(`["last"]`, "7")
 }
 
+func TestTypesSurviveAnAdditionToTheHistory(t *testing.T) {
+	l := installedIn(t, enforcedSource("version = 1", "version = 2"), 13)
+	l.want(l.historyOf(Earlier{Source: enforcedSource(), Language: 13}), "{")
+	v, _ := l.View()
+	defer v.Release()
+	if l.Admit(encode(t, "place")) == nil || v.Query(encode(t, "echo")).Failure == nil {
+		t.Error("a call without its arguments is accepted")
+	}
+}
+
+func TestTypesAboveAWrapperAreAMistakeOnlyInOwnFunctions(t *testing.T) {
+	const field = "{\n---@param n integer\nget = wrap(function(n) end) }\n"
+	const statement = "\n---@param n integer\n%s.get = wrap(function(n) end)\n"
+	const end = "return { name = 'w', version = 1, commands = commands }"
+	for text, want := range map[string]bundle.Severity{
+		"local commands = " + field + end:                                   bundle.Mistake,
+		"local commands = {}" + fmt.Sprintf(statement, "commands") + end:    bundle.Mistake,
+		"return { name = 'w', version = 1, commands = " + field + "}":       bundle.Mistake,
+		"local lib = " + field + "local commands = { get = lib.get }" + end: bundle.Advice,
+	} {
+		text = "local function wrap(f) return function(...) return f(...) end end\n" + text
+		found := Check(Source{Name: "w.lua", Text: []byte(text)})
+		if len(found) != 1 || found[0].Name() != "ignored-annotation" ||
+			bundle.SeverityOf(found[0].ScriptError) != want {
+			t.Errorf("%s: got %v, want the severity %d", text, found, want)
+		}
+	}
+}
+
 func TestTextOfAQueryConvertsByAnAlias(t *testing.T) {
 	id := byname.Argument{Name: "id", Value: value.AppendString(nil, "1"), IsText: true}
 	request := byname.Call{Function: "echo", Arguments: []byname.Argument{id}}.Append(nil)

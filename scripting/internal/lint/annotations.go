@@ -21,6 +21,9 @@ func (c *checker) checkAnnotations() {
 		isUntyped[d.Name] = (d.IsVariadic || len(d.Parameters) > 0) &&
 			!slices.ContainsFunc(d.Annotations, hasType)
 	}
+	for name, g := range c.Internal {
+		isUntyped[name] = c.Rules.EnforcedTypes && (g.Variadic || g.Parameters > 0) && g.Types == nil
+	}
 	for _, t := range c.trees {
 		for _, node := range t.nodes {
 			for key, value := range definitions(node) {
@@ -32,6 +35,7 @@ func (c *checker) checkAnnotations() {
 					c.warn("ignored-annotation", t, value, "the types of %s are not checked; put its "+
 						"annotations directly above the function that clients call, without a wrapper",
 						textOf(key))
+					c.doubtIf(!slices.Contains(entryTables, t.holderOf(node))) // it may only share the name
 				}
 			}
 		}
@@ -59,6 +63,31 @@ func definitions(node any) map[ast.Expr]ast.Expr {
 	return nil
 }
 
+// entryTables has the fields of the returned table whose functions have enforced types.
+var entryTables = []string{"commands", "queries", "internal"}
+
+// holderOf returns the name of the table that has the definitions of a node, or an empty string.
+func (t *tree) holderOf(node any) string {
+	for key := range definitions(node) {
+		if get, ok := t.parent(key).(*ast.AttrGetExpr); ok {
+			if table, ok := get.Object.(*ast.IdentExpr); ok {
+				return table.Value
+			}
+		}
+	}
+	for key, value := range definitions(t.parent(node)) {
+		if value == node {
+			return textOf(key)
+		}
+	}
+	if local, ok := t.parent(node).(*ast.LocalAssignStmt); ok {
+		if i := slices.IndexFunc(local.Exprs, func(e ast.Expr) bool { return e == node }); i >= 0 {
+			return local.Names[min(i, len(local.Names)-1)]
+		}
+	}
+	return ""
+}
+
 // wrapsAnnotated reports whether a value is a call with an annotated local function as an argument.
 func wrapsAnnotated(t *tree, value ast.Expr) bool {
 	call, ok := value.(*ast.FuncCallExpr)
@@ -83,7 +112,8 @@ func (t *tree) isAnnotated(node ast.Expr) bool {
 		if len(line) > 0 && !bytes.HasPrefix(line, []byte("--")) {
 			break
 		}
-		if bytes.HasPrefix(bytes.TrimLeft(line, "- "), []byte("@param ")) {
+		if text, ok := bytes.CutPrefix(line, []byte("---")); ok &&
+			bytes.HasPrefix(bytes.TrimSpace(text), []byte("@param ")) {
 			return true
 		}
 	}

@@ -6,14 +6,11 @@ import (
 
 	"github.com/yuin/gopher-lua/ast"
 
-	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/comments"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 )
 
-// checkTypes applies the rules about annotations.
+// checkTypes looks for a default that a comment states, and its function does not apply.
 func (c *checker) checkTypes() {
-	isReported := c.Description.ChecksTypes || c.IsBuiltIn
 	for _, d := range c.Description.Functions {
 		kind := script.Command
 		if d.IsQuery {
@@ -22,12 +19,6 @@ func (c *checker) checkTypes() {
 		f, ok := c.find(kind, d.Name)
 		if !ok || len(d.Annotations) != len(f.params[f.expr]) {
 			continue
-		}
-		hasType := func(a core.Annotation) bool { return a.Type != "" && a.Type != "any" }
-		if !isReported && slices.ContainsFunc(d.Annotations, hasType) {
-			isReported = true
-			c.warn("unchecked-types", f.tree, f.expr, "the types of %s are shown but not checked, so it "+
-				"gets any arguments; add the line '%s' to the main file", d.Name, comments.Directive)
 		}
 		for i, v := range f.params[f.expr] {
 			if text := d.Annotations[i].Default; text != "" && text != "false" && !mayDefault(f.tree, v) {

@@ -97,7 +97,7 @@ func TestPushThatWritesNothingPrintsNothingMore(t *testing.T) {
 func TestStrictPushRefusesRisks(t *testing.T) {
 	deletes := `migrate = function() rows:delete("a") end,`
 	hides := strings.Replace(typedApp(2, "table", ""), `"rows"`, `"others"`, 1)
-	misfits := strings.Replace(typedApp(2, "integer", ""), "checked = true", "", 1)
+	misfits := strings.Replace(typedApp(2, "integer", ""), "checked = true", "checked = false", 1)
 	for source, want := range map[string]string{
 		typedApp(2, "table", erases):  "convert removes phone in",
 		typedApp(2, "table", deletes): "migrate deletes",

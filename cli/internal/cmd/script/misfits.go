@@ -45,6 +45,21 @@ func (c *change) addMisfits(page answer) {
 	}
 }
 
+// checkUpgradedRows refuses an upgrade if rows do not fit a type that it would enforce. The entry
+// itself reads only small maps. An upgrade converts no rows, so its trial is that of a rollback.
+func (c *change) checkUpgradedRows(ctx context.Context) error {
+	trial := c.towards(scripting.Earlier{Source: c.src, Language: c.language})
+	trial.checkServices = func([]string) error { return nil } // the script calls them already
+	_, err := trial.tryRows(ctx)
+	trial.meter.Clear()
+	i := slices.IndexFunc(trial.misfits, func(m *misfits) bool { return m.isChecked })
+	if err != nil || i < 0 {
+		return err
+	}
+	return &refusal{&core.Failure{Code: scripting.Refused,
+		Message: trial.misfits[i].String() + "; push a version that corrects them"}}
+}
+
 // judgeMisfits refuses the push if rows of a checked map do not fit, and warns of other such rows.
 // A trial reads the rows before migrate. So if the new version has that function, a plan decides
 // about the maps that are small enough for it.
