@@ -53,7 +53,10 @@ func BenchmarkEnforcedTypes(b *testing.B) {
 			}
 			b.Run(fmt.Sprint(name, "/", language), func(b *testing.B) {
 				m, err := New(Source{Name: "typed.lua", Text: []byte(text)}, Config{Language: language})
-				load(b, must(b, m, err))
+				if err != nil {
+					b.Fatal(err)
+				}
+				load(b, m)
 			})
 		}
 		for name, text := range map[string]string{"put": bank, "transfer": bank, "place": shop} {
