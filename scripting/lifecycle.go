@@ -67,6 +67,10 @@ func (m *Machine) push(e *core.Entry, a *requests.Arguments) (core.Result, error
 func (m *Machine) upgrade(e *core.Entry, a *requests.Arguments) (core.Result, error) {
 	language := a.Whole()
 	from := a.Hash()
+	var seed []byte
+	if upgradeHasSeed(language) {
+		seed = readSeed(a, language)
+	}
 	running := m.installed.Load()
 	failure := a.End()
 	switch {
@@ -82,7 +86,7 @@ func (m *Machine) upgrade(e *core.Entry, a *requests.Arguments) (core.Result, er
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	return m.replaceScript(e, next, s, running.History(), nil)
+	return m.replaceScript(e, next, s, running.History(), seed)
 }
 
 // rollback executes @rollback: the function rollback of the running script may undo its migration,

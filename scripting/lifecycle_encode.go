@@ -28,7 +28,7 @@ func EncodeInstall(src Source) ([]byte, error) {
 }
 
 // EncodeInstallIn is EncodeInstall for a script that is to run in this version of the language. All
-// nodes have to know it. If the script uses state.random, the command has a new Seed.
+// nodes have to know it. If the script needs one, the command has a new Seed.
 func EncodeInstallIn(src Source, language uint32) ([]byte, error) {
 	return encodeInstalling(names.Install, src, language)
 }
@@ -40,7 +40,7 @@ func EncodePush(src Source, from [sha256.Size]byte) ([]byte, error) {
 }
 
 // EncodePushIn is EncodePush for a script that is to run in this version of the language at least.
-// All nodes have to know it. If the script uses state.random, the command has a new Seed.
+// All nodes have to know it. If the script needs one, the command has a new Seed.
 func EncodePushIn(src Source, from [sha256.Size]byte, language uint32) ([]byte, error) {
 	return encodeInstalling(names.Push, src, language, from[:])
 }
@@ -58,7 +58,11 @@ func EncodeRollbackSkipping(from [sha256.Size]byte) ([]byte, error) {
 
 // EncodeUpgrade makes the command that moves the script with this hash to a newer version of the
 // language, with the same text. All nodes have to know the version. A rollback returns from it.
+// From version 13 on, the command has a new Seed.
 func EncodeUpgrade(from [sha256.Size]byte, language uint32) ([]byte, error) {
+	if upgradeHasSeed(language) {
+		return EncodeCall(names.Upgrade, language, from[:], newSeed())
+	}
 	return EncodeCall(names.Upgrade, language, from[:])
 }
 

@@ -34,8 +34,8 @@ type Config struct {
 	// of a group. Default: OldestLanguage, which every release supports.
 	Language uint32
 
-	// Seed gives state.random its first key in a machine that New makes. It must be the same on all
-	// nodes of a group. Default: none, and draws fail until the command of EncodeSeed is applied.
+	// Seed gives random numbers their first key in a machine that New makes. It must be the same on
+	// all nodes of a group. Default: none, and draws fail until the command of EncodeSeed is applied.
 	Seed Seed
 }
 

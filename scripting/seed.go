@@ -7,16 +7,18 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
+	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// Seed is a secret of 32 bytes from which a machine derives the key of state.random. The key
-// becomes the hash of the old key and the seed, so a seed that is known does not reveal a key that
-// is not.
+// Seed is a secret of 32 bytes from which a machine derives the key of state.random and, from
+// version 13 of the language on, of math.random and ctx.random. The key becomes the hash of the old
+// key and the seed, so a seed that is known does not reveal a key that is not.
 type Seed [requests.SeedBytes]byte
 
 // seedLanguage is the first version of the language with state.random.
@@ -29,8 +31,8 @@ func EncodeSeed() []byte {
 	return data
 }
 
-// WithSeed returns a command of EncodeSeed, EncodeInstallIn or EncodePushIn with another seed, if
-// it has one. It is for tests and simulations, which have to be repeatable.
+// WithSeed returns a command of EncodeSeed, EncodeInstallIn, EncodePushIn or EncodeUpgrade with
+// another seed, if it has one. It is for tests and simulations, which have to be repeatable.
 func WithSeed(command []byte, seed Seed) []byte {
 	rest, libraries := names.CutLibraries(command)
 	name, a, ok := requests.OpenReserved(rest)
@@ -40,7 +42,7 @@ func WithSeed(command []byte, seed Seed) []byte {
 	return names.WithLibraries(slices.Concat(rest[:max(len(rest)-len(seed), 0)], seed[:]), libraries)
 }
 
-// Draws reports whether the running script uses state.random. It may be called from any goroutine.
+// Draws reports whether the running script needs a Seed. It may be called from any goroutine.
 // The function passed to OnTimer is called after the result has changed.
 func (m *Machine) Draws() bool { return m.installed.Load().Draws }
 
@@ -54,8 +56,7 @@ func newSeed() []byte {
 // need one.
 func encodeInstalling(name string, src Source, language uint32, more ...any) ([]byte, error) {
 	args := append([]any{src.Name, src.Text, language}, more...)
-	if language >= seedLanguage && language < requests.PlanMark &&
-		bytes.Contains(src.Text, []byte("state.random")) {
+	if needsSeed(src, language) {
 		args = append(args, newSeed())
 	}
 	if name == names.Push && language == OldestLanguage { // it keeps the language that runs
@@ -63,6 +64,18 @@ func encodeInstalling(name string, src Source, language uint32, more ...any) ([]
 	}
 	command, err := EncodeCall(name, args...)
 	return withLibraries(command, src, language), err
+}
+
+// needsSeed reports whether a script may need a seed in a version of the language. Plans need none.
+func needsSeed(src Source, version uint32) bool {
+	return version >= seedLanguage && version < requests.PlanMark &&
+		(bytes.Contains(src.Text, []byte("state.random")) ||
+			language.MayDraw(src.Text, lua.RulesOf(version)))
+}
+
+// upgradeHasSeed reports whether @upgrade to a version of the language may end with a seed.
+func upgradeHasSeed(language uint32) bool {
+	return language < requests.PlanMark && lua.RulesOf(language).SecretRandom
 }
 
 // readSeed reads the seed that may end a command for a version of the language. It returns nil

@@ -196,13 +196,18 @@ func (w *World) ended(op *Operation) {
 	w.tell(func(o Observer) { o.Ended(op) })
 }
 
+// seeded replaces the secret seed of a command by one that follows from the options.
+func (w *World) seeded(command []byte) []byte {
+	return scripting.WithSeed(command, sha256.Sum256(fmt.Append(nil, w.Options.Seed)))
+}
+
 // Install sends the script to the leader until a machine has it.
 func (w *World) Install(limit core.Instant) error {
 	data, err := scripting.EncodeInstallIn(w.source, w.Options.Language)
 	if err != nil {
 		return fmt.Errorf("encode script: %w", err)
 	}
-	data = scripting.WithSeed(data, sha256.Sum256(fmt.Append(nil, w.Options.Seed)))
+	data = w.seeded(data)
 	var asked *Operation
 	return w.Until(limit, "script in the log", func() bool {
 		leader := w.Leader()

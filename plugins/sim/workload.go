@@ -196,7 +196,7 @@ func push(m *mix, c *Client) *Operation {
 	if err != nil {
 		c.w.Fail("workload", "encode a script: %v", err)
 	}
-	return &Operation{Name: reserved.Push, Args: []any{running.Version + 1}, Data: data}
+	return &Operation{Name: reserved.Push, Args: []any{running.Version + 1}, Data: c.w.seeded(data)}
 }
 
 // rollback returns a rollback of the running script.

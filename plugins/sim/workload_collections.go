@@ -108,5 +108,5 @@ func upgradeLanguage(m *mix, c *Client) *Operation {
 	if err != nil {
 		c.w.Fail("workload", "encode an upgrade: %v", err)
 	}
-	return &Operation{Name: reserved.Upgrade, Args: []any{running.Version}, Data: data}
+	return &Operation{Name: reserved.Upgrade, Args: []any{running.Version}, Data: c.w.seeded(data)}
 }

@@ -200,7 +200,7 @@ func toString(f *Frame, args []Value) []Value {
 	if v.IsString() {
 		return f.Give(v)
 	}
-	if m := f.metamethod(v, "__tostring"); m.callable() {
+	if m := f.metamethod(v, "__tostring"); f.canCall(m) {
 		return f.Give(f.callMeta(m, v))
 	}
 	return f.giveString(f.show(v))
@@ -209,7 +209,7 @@ func toString(f *Frame, args []Value) []Value {
 // show converts v to a string as tostring does. The result for tables and functions has no address,
 // because addresses differ between machines.
 func (f *Frame) show(v Value) string {
-	if m := f.metamethod(v, "__tostring"); m.callable() {
+	if m := f.metamethod(v, "__tostring"); f.canCall(m) {
 		s, ok := f.toText(f.callMeta(m, v))
 		if !ok {
 			f.Raisef("'tostring' must return a string")

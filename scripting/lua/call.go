@@ -137,7 +137,7 @@ func (f *Frame) callNative(fn Value, at, n int, s *location) []Value {
 // callHandler returns the metamethod __call of fn, and inserts fn as its first argument.
 func (f *Frame) callHandler(fn Value, at, n int, s *location) Value {
 	m := f.metamethod(fn, "__call")
-	if !m.callable() {
+	if !f.canCall(m) {
 		f.badCall(fn, s)
 	}
 	from := f.base + at

@@ -61,6 +61,11 @@ func (f *Frame) chunk(key chunkKey) (*proto, error) {
 	if vm.rules.WorstCasePrices {
 		f.Charge(compileSteps(key.text))
 	}
+	if vm.rules.StrictEscapes && strings.Contains(key.text, `\`) { // the text may be for Lua 5.1
+		if err := checkEscapes(key.name, key.text, largeEscape); err != nil {
+			return nil, err
+		}
+	}
 	p, err := vm.chunks.get(key)
 	if err == nil && vm.isSharing {
 		key = chunkKey{strings.Clone(key.name), strings.Clone(key.text)} // they may be in the state
@@ -89,16 +94,3 @@ func (c *compiler) chunkSetter(name string, line int) func(f *Frame, x Value) {
 
 // IsProtected reports whether pcall or xpcall would catch an error.
 func (f *Frame) IsProtected() bool { return f.vm.pcallDepth > 0 }
-
-// Random returns the next random number. If seed is not nil, it is the state of the generator, in
-// place of that of math.random.
-func (f *Frame) Random(seed *uint64) uint64 {
-	if seed == nil {
-		return f.vm.nextRandom()
-	}
-	own := f.vm.random
-	f.vm.random = *seed
-	x := f.vm.nextRandom()
-	*seed, f.vm.random = f.vm.random, own
-	return x
-}

@@ -37,6 +37,7 @@ type source struct {
 	name, module string
 	profile      *Profile // may be nil
 	syntax       *Syntax  // receives the tree; may be nil
+	requires     []string // see Requires
 }
 
 // compiler compiles one file.

@@ -1,9 +1,5 @@
 package lua
 
-import (
-	"strings"
-)
-
 // Load runs the main function of a program, with the limits of a call, and returns its result. Then
 // it freezes everything that the script can still reach. The error is an *Error.
 func (vm *VM) Load(p *Program) (Value, error) {
@@ -84,6 +80,8 @@ type Writes struct {
 	Line   int
 	Name   string
 	Global bool
+
+	InModule bool
 }
 
 // Error returns the message without file and line.
@@ -122,48 +120,12 @@ func Assignments(v Value) (all []Writes) {
 			}
 			for _, w := range writes[c.proto] {
 				if w.up < 0 || c.upvalues[w.up].cell().frozen {
-					all = append(all, Writes{c.proto.file.name, w.line, w.name, w.up < 0})
+					file := c.proto.file
+					all = append(all, Writes{file.name, w.line, w.name, w.up < 0, file.module != ""})
 				}
 			}
 			open = append(open, c.upvalues...)
 		}
 	}
 	return all
-}
-
-const moduleLetters = "abcdefghijklmnopqrstuvwxyz0123456789_/"
-
-// require runs a module when it is required for the first time, and returns its result.
-func require(f *Frame, args []Value) []Value {
-	name := f.TextArg(args, 0)
-	vm := f.vm
-	if v, ok := vm.required[name]; ok {
-		if v.IsNil() {
-			f.Raisef("module '%s' requires itself", name)
-		}
-		return f.Give(v)
-	}
-	p := vm.program.modules[name]
-	if p == nil && vm.rules.Additions && strings.Trim(name, moduleLetters) != "" {
-		f.Raisef("'%s' cannot be the name of a module: it has small letters, digits and _, and / "+
-			"after a folder; rename the file, and leave out .lua", shorten(name))
-	}
-	if p == nil {
-		f.Raisef("there is no module '%s'; it would be the file %s.lua beside the script", name, name)
-	}
-	if !vm.loading {
-		f.Raisef("require '%s' while the script loads, at the top of the file", name)
-	}
-	vm.required[name] = Value{}
-	defer func() {
-		if vm.required[name].IsNil() { // it failed, and may be required again
-			delete(vm.required, name)
-		}
-	}()
-	v := Bool(true)
-	if out := f.Call(fromClosure(&closure{proto: p}), String(name)); len(out) > 0 && !out[0].IsNil() {
-		v = out[0]
-	}
-	vm.required[name] = v
-	return f.Give(v)
 }

@@ -81,18 +81,9 @@ func modf(f *Frame, args []Value) []Value {
 	return f.Give(Number(whole), Number(x-whole))
 }
 
-// Seed sets the seed of math.random. If ok is false, math.random fails.
-func (vm *VM) Seed(seed uint64, ok bool) { vm.random, vm.seeded = seed, ok }
-
-// AllowRandom changes the argument ok of Seed without the seed, and returns its former value.
-func (vm *VM) AllowRandom(ok bool) (was bool) {
-	was, vm.seeded = vm.seeded, ok
-	return was
-}
-
 // random implements math.random.
 func random(f *Frame, args []Value) []Value {
-	if !f.vm.seeded {
+	if !f.vm.random.isSeeded {
 		f.Raisef("math.random may be used in commands only: it is seeded from the log entry, and " +
 			"here is none")
 	}
@@ -102,7 +93,7 @@ func random(f *Frame, args []Value) []Value {
 	lo, hi := int64(1), int64(0)
 	switch len(args) {
 	case 0:
-		return f.Give(Number(float64(f.vm.nextRandom()>>11) / (1 << 53)))
+		return f.Give(Number(float64(f.Random(nil)>>11) / (1 << 53)))
 	case 1:
 		hi = f.integerArg(args, 0)
 	default:
@@ -111,14 +102,5 @@ func random(f *Frame, args []Value) []Value {
 	if hi < lo {
 		f.BadArgument(len(args), "interval is empty")
 	}
-	return f.Give(Number(float64(lo + int64(f.vm.nextRandom()%uint64(hi-lo+1)))))
-}
-
-// nextRandom returns the next number of the generator SplitMix64.
-func (vm *VM) nextRandom() uint64 {
-	vm.random += 0x9e3779b97f4a7c15
-	x := vm.random
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
+	return f.Give(Number(float64(lo + int64(f.Random(nil)%uint64(hi-lo+1)))))
 }

@@ -24,6 +24,21 @@ func (f *Frame) metamethod(v Value, event string) Value {
 	return Value{}
 }
 
+// maxCallable is the maximum length of a chain of tables that are each other's __call.
+const maxCallable = 8
+
+// canCall reports whether an operator calls a metamethod. __index and __newindex index a table.
+func (f *Frame) canCall(m Value) bool {
+	return m.callable() || f.vm.rules.CallableMetamethods && f.isCallableTable(m)
+}
+
+func (f *Frame) isCallableTable(v Value) bool {
+	for i := 0; i < maxCallable && v.Kind() == KindTable; i++ {
+		v = f.metamethod(v, "__call")
+	}
+	return v.callable()
+}
+
 // index returns o[k].
 func (f *Frame) index(o, k Value, s *location) Value {
 	f.chargeKey(k)
@@ -159,7 +174,7 @@ func (f *Frame) equalMeta(a, b Value) bool {
 		return false
 	}
 	m := x.meta.Field("__eq")
-	return m.callable() && Equal(m, y.meta.Field("__eq")) && f.callMeta(m, a, b).Truth()
+	return f.canCall(m) && Equal(m, y.meta.Field("__eq")) && f.callMeta(m, a, b).Truth()
 }
 
 // less returns a < b, or a <= b if orEqual is set.
@@ -177,10 +192,10 @@ func (f *Frame) less(a, b Value, orEqual bool) bool {
 		if orEqual {
 			event = "__le"
 		}
-		if m := f.metamethod(a, event); m.callable() && Equal(m, f.metamethod(b, event)) {
+		if m := f.metamethod(a, event); f.canCall(m) && Equal(m, f.metamethod(b, event)) {
 			return f.callMeta(m, a, b).Truth()
 		}
-		if m := f.metamethod(a, "__lt"); orEqual && m.callable() && Equal(m, f.metamethod(b, "__lt")) {
+		if m := f.metamethod(a, "__lt"); orEqual && f.canCall(m) && Equal(m, f.metamethod(b, "__lt")) {
 			return !f.callMeta(m, b, a).Truth()
 		}
 	}

@@ -246,7 +246,7 @@ func (f *Frame) arith(event string, a, b Value, s *location) Value {
 		return Number(operators[event](x, y))
 	}
 	for _, v := range []Value{a, b} {
-		if m := f.metamethod(v, event); m.callable() {
+		if m := f.metamethod(v, event); f.canCall(m) {
 			return f.callMeta(m, a, b)
 		}
 	}

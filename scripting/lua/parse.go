@@ -57,8 +57,9 @@ func nestingError(name string, line int) error {
 // scan checks the limits of nesting and of literals before the parser runs, because the parser is
 // recursive. It also replaces the word goto, which is a name in Lua 5.1 but a keyword of the
 // parser, by a name of the same length that the file does not use. It returns that name as
-// gotoName, or an empty string.
-func scan(name string, source []byte) (text []byte, gotoName string, err error) {
+// gotoName, or an empty string. It sets file.requires.
+func scan(file *source, source []byte) (text []byte, gotoName string, err error) {
+	name, last := file.name, lastTokens{}
 	s, lexer := parse.NewScanner(bytes.NewReader(source), name), &parse.Lexer{}
 	depth, literals := 0, map[string]bool{}
 	var gotos []ast.Position
@@ -68,6 +69,9 @@ func scan(name string, source []byte) (text []byte, gotoName string, err error) 
 			return nil, "", syntaxError(name, "", source, err)
 		}
 		lexer.PrevTokenType = tok.Type
+		if module, ok := last.add(tok); ok {
+			file.requires = append(file.requires, module)
+		}
 		switch tok.Type {
 		case parse.EOF:
 			text, gotoName = renameGoto(source, gotos, literals)

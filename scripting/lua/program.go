@@ -118,11 +118,7 @@ func (p *Program) Place(err error) (file string, line int, message string) {
 }
 
 func compileFile(file File, named *source, globals *names) (p *proto, last int, err error) {
-	source := file.Text
-	if bytes.HasPrefix(source, []byte("#")) { // the first line of a Unix script
-		source = append([]byte("--"), source...)
-	}
-	source, gotoName, err := scan(file.Name, source)
+	source, gotoName, err := scan(named, withoutShebang(file.Text))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -138,4 +134,12 @@ func compileFile(file File, named *source, globals *names) (p *proto, last int, 
 	}
 	p, err = compile(named, chunk, globals, gotoName)
 	return p, last, err
+}
+
+// withoutShebang turns the first line of a Unix script into a comment.
+func withoutShebang(text []byte) []byte {
+	if bytes.HasPrefix(text, []byte("#")) {
+		return append([]byte("--"), text...)
+	}
+	return text
 }

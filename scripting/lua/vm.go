@@ -58,8 +58,6 @@ type VM struct {
 	raisedIn      *Frame           // the frame that raised the error; see Traceback
 	raisedHeight  int64            // the height of the frame that raised the error
 	loading       bool
-	random        uint64
-	seeded        bool
 	chunks        chunkCache
 	shared        []sharedChunk // newest first
 	isSharing     bool
@@ -73,6 +71,11 @@ type VM struct {
 	// OnIgnored, if set, is told of an argument that a function ignores, counted from 0; see
 	// Value.Declare. It must not charge, raise an error or call the script.
 	OnIgnored func(f *Frame, function string, argument int)
+
+	// Secret, if set, appends the secret from which Frame.Random derives the numbers of the current
+	// call. If it appends nothing, they follow from the seed alone. It may raise an error.
+	Secret func(f *Frame, dst []byte) []byte
+	random generator
 }
 
 // Frame is a running call. Host functions get the frame of their caller.

@@ -227,6 +227,9 @@ func (f *File) open() (*suite, error) {
 		s.field(k, v)
 	}
 	for _, w := range lua.Assignments(result) {
+		if w.InModule { // a library may have functions that no test calls
+			continue
+		}
 		s.problems = append(s.problems, &scripting.ScriptError{
 			File: w.File, Line: w.Line, Message: w.Error(),
 		})

@@ -84,6 +84,7 @@ func (c *candidate) try(
 	s.Group, s.Caller, s.IsTimer, s.Clock = real.Group, real.Caller, real.IsTimer, real.Clock
 	s.MayWait, s.Scope = real.MayWait, real.Scope
 	s.ContinueDraws(real)
+	s.Rules.SecretRandom = real.Rules.SecretRandom // so that both draw the same numbers
 	s.Seed(call.Seed, true)
 	s.Reset()
 	result := c.answer(running, real, call)

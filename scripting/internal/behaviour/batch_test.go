@@ -40,7 +40,7 @@ return { name = "b", version = 1, limits = { steps = 500000 },
 }`
 
 func newBatchMachine(t *testing.T) *living {
-	m, err := New(Source{Name: "b.lua", Text: []byte(batchScript)}, Config{Language: NewestLanguage})
+	m, err := New(Source{Name: "b.lua", Text: []byte(batchScript)}, configIn(NewestLanguage))
 	if err != nil {
 		t.Fatal(err)
 	}

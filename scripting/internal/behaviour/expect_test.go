@@ -124,7 +124,7 @@ func answers(t *testing.T, program string, language uint32) map[int]string {
 		`return { name = "test", version = 1, commands = { note = function(...) end, ` +
 		`run = function() local out = {} local function record(line, ...) ` +
 		`out[#out + 1] = line .. " " .. told(...) end ` + program + ` return out end } }`
-	m, err := New(Source{Name: "test.lua", Text: []byte(text)}, Config{Language: language})
+	m, err := New(Source{Name: "test.lua", Text: []byte(text)}, configIn(language))
 	if err != nil {
 		t.Fatal(err)
 	}

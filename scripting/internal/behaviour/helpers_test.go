@@ -99,7 +99,7 @@ func newMachine(tb testing.TB, src Source) *Machine {
 // machineIn makes a machine that runs a script in a version of the language.
 func machineIn(tb testing.TB, src Source, language uint32) *Machine {
 	tb.Helper()
-	m, err := New(src, Config{Language: language})
+	m, err := New(src, configIn(language))
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -465,4 +465,12 @@ func (l *living) wantTimers(pending, held int) {
 		l.t.Errorf("index %d: got %v and %+v, want %d pending and %d held", l.index, answer,
 			l.TimerStatus(), pending, held)
 	}
+}
+
+// configIn returns the Config of a version of the language, with a seed if math.random needs one.
+func configIn(language uint32) Config {
+	if language < 13 {
+		return Config{Language: language}
+	}
+	return Config{Language: language, Seed: Seed{1}}
 }

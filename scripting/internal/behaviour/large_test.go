@@ -38,7 +38,7 @@ return { name = "large", version = 1,
 }`
 
 func newLarge(t *testing.T, language uint32) *living {
-	m, err := New(Source{Name: "l.lua", Text: []byte(largeScript)}, Config{Language: language})
+	m, err := New(Source{Name: "l.lua", Text: []byte(largeScript)}, configIn(language))
 	if err != nil {
 		t.Fatal(err)
 	}

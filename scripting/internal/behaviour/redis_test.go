@@ -69,7 +69,7 @@ func TestNewestRedisTakesOverTheDataOfTheFirst(t *testing.T) {
 
 // redisBytes returns the memory for each of n commands, whose format gets their number.
 func redisBytes(t *testing.T, n int, format string) int {
-	m, err := New(NewestRedis(), Config{Language: NewestLanguage})
+	m, err := New(NewestRedis(), configIn(NewestLanguage))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +118,7 @@ func BenchmarkRedis(b *testing.B) {
 }
 
 func benchmarkRedis(b *testing.B, calls [][]byte) {
-	m, err := New(NewestRedis(), Config{Language: NewestLanguage})
+	m, err := New(NewestRedis(), configIn(NewestLanguage))
 	if err != nil {
 		b.Fatal(err)
 	}

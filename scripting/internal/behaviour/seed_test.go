@@ -114,7 +114,7 @@ func TestIntegersCoverTheirRangeEvenly(t *testing.T) {
 func TestScriptThatDrawsNeedsASeedOnce(t *testing.T) {
 	l := newRaffle(t, false, Seed{})
 	l.want(EncodeSeed(), "false")
-	l.wantNoTrace(pushOver(t, l.Machine, raffle(2, true)), "refused: the script uses state.random")
+	l.wantNoTrace(pushOver(t, l.Machine, raffle(2, true)), "refused: the script draws")
 	plan, err := EncodePlan(raffle(2, true), NewestLanguage)
 	l.wantNoTrace(must(t, plan, err), "{")
 	l.want(l.pushNewest(raffle(2, true)), "{")

@@ -153,9 +153,6 @@ func TestSourcesThatCannotRun(t *testing.T) {
 			"tell.lua:2: no"},
 		"a module that is only a part": {[]string{"m.lua", "require 'tell'", "tell.lua", "return {"},
 			"tell.lua:1: syntax error"},
-		"an upvalue assigned in a module": {[]string{"m.lua", mainFile, "tell.lua", tellFile,
-			"lib/deep.lua", "local n\nreturn {n = 1, wrong = function() n = 1 end}"},
-			"lib/deep.lua:2: assignment to 'n'"},
 	} {
 		_, err := New(readSource(t, write(t, c.files...)), Config{Language: NewestLanguage})
 		var refused *ScriptError

@@ -11,13 +11,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
 // The bounds of a script.
 const (
 	MaxSource     = 256 << 10 // bytes of all its files together
 	MaxModules    = 256
-	MaxModuleName = 64
+	MaxModuleName = lua.MaxModuleName
 )
 
 // File is one of the files that make a program.
@@ -55,7 +57,10 @@ func Bundle(files []File) []byte {
 
 // Unbundle is the inverse of Bundle: the script, and then its modules by ascending name, which
 // share the memory of text. The error says what is wrong, for people.
-func Unbundle(text []byte) ([]File, error) {
+func Unbundle(text []byte) ([]File, error) { return UnbundleWith(text, lua.IsModule) }
+
+// UnbundleWith is Unbundle for a version of the language that allows only some names of modules.
+func UnbundleWith(text []byte, isModule func(name string) bool) ([]File, error) {
 	if !bytes.HasPrefix(text, []byte(Magic)) {
 		return []File{{Text: text}}, nil
 	}
@@ -71,7 +76,7 @@ func Unbundle(text []byte) ([]File, error) {
 		if len(words) == 4 {
 			f.Module = words[2]
 		}
-		if (len(files) == 0) != (f.Module == "") || f.Module != "" && !IsModule(f.Module) ||
+		if (len(files) == 0) != (f.Module == "") || f.Module != "" && !isModule(f.Module) ||
 			len(files) > 1 && f.Module <= files[len(files)-1].Module {
 			return nil, fmt.Errorf("the bundle has no business with '%s' at byte %d", f.Module,
 				len(text)-len(rest))
@@ -84,8 +89,8 @@ func Unbundle(text []byte) ([]File, error) {
 	return files, nil
 }
 
-// IsModule reports whether a script may require a module of this name: names of small letters,
-// digits and _, with slashes between them.
+// IsModule reports whether a module may have this name without lua.Rules.DottedModules: names of
+// small letters, digits and _, with slashes between them.
 func IsModule(name string) bool {
 	if len(name) > MaxModuleName {
 		return false

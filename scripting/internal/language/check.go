@@ -49,7 +49,8 @@ func (s *interpreter) Warnings() (all []*bundle.ScriptError) {
 			}
 		}
 	}
-	return slices.Concat(all, s.linker.warnings(), s.unusedNulls())
+	_, frozen := s.assignments()
+	return slices.Concat(all, frozen, s.linker.warnings(), s.unusedNulls())
 }
 
 // writing has the methods of collections that write.

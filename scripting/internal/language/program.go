@@ -34,18 +34,9 @@ func Compile(name string, text []byte, rules lua.Rules) (script.Program, error) 
 func CompileLinked(
 	name string, text []byte, rules lua.Rules, find script.FindLibrary, profile *lua.Profile,
 ) (script.Program, error) {
-	files, err := bundle.Unbundle(text)
+	p, err := compileFiles(name, text, rules, profile)
 	if err != nil {
-		return nil, &bundle.ScriptError{File: name, Message: err.Error()}
-	}
-	all := make([]lua.File, len(files))
-	for i, f := range files {
-		all[i] = lua.File{Name: f.Module + ".lua", Module: f.Module, Text: f.Text, Profile: profile}
-	}
-	all[0].Name = name
-	p, err := lua.Compile(all[0], all[1:]...)
-	if err != nil {
-		return nil, scriptErrors(err)
+		return nil, err
 	}
 	p.Absent = absentIn(rules)
 	return Program{p, rules, find, text, new(sync.Map)}, nil
@@ -91,6 +82,9 @@ func (p Program) load(t script.Tracer) (*interpreter, error) {
 	s := newTraced(p.rules, t)
 	s.suspicions.text = p.text
 	s.TimeZones.Used = p.zones
+	if p.rules.SecretRandom {
+		s.Draws, s.vm.Secret = mayDraw(p.Program), s.appendSecret
+	}
 	if p.rules.Additions8 && !p.Assigns(libraryName) { // as in library = library or {}
 		s.defineLibrary(p.find)
 	}
@@ -158,11 +152,8 @@ func (d *definition) read() error {
 			d.refuse("'%s' is in commands and in internal; give them names of their own", name)
 		}
 	}
-	for _, w := range lua.Assignments(d.result) {
-		d.problems = append(d.problems,
-			&bundle.ScriptError{File: w.File, Line: w.Line, Message: w.Error()})
-	}
-	return bundle.Join(d.problems)
+	refused, _ := d.s.assignments()
+	return bundle.Join(append(d.problems, refused...))
 }
 
 func (d *definition) field(k, v lua.Value) {

@@ -59,7 +59,7 @@ func Compile(file string, text []byte, globals ...string) (*Program, error) {
 	if len(text) > MaxSource {
 		return nil, p.refuse(0, "the script has %d bytes, at most %d are allowed", len(text), MaxSource)
 	}
-	files, err := bundle.Unbundle(text)
+	files, err := bundle.UnbundleWith(text, bundle.IsModule)
 	if err != nil {
 		return nil, p.refuse(0, "%v", err)
 	}

@@ -1,7 +1,6 @@
 package sandbox
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"strings"
@@ -11,19 +10,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
-
-// Requires lists the names that a file requires, in no special order. Of a file that does not
-// parse it lists none: Compile will say why.
-func Requires(file string, text []byte) []string {
-	p := &Program{file: file}
-	if bytes.HasPrefix(text, []byte(bundle.Magic)) || scan(file, text) != nil {
-		return nil
-	}
-	if _, err := p.parse(text); err != nil {
-		return nil
-	}
-	return slices.Sorted(maps.Keys(p.requires))
-}
 
 // judgeRequire notes what is required where. All names must be seen without running the script.
 func (p *Program) judgeRequire(node ast.PositionHolder) error {

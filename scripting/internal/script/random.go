@@ -11,8 +11,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-// RandomName is the collection with the key of state.random. It has one row, a string of 32 bytes
-// under the empty key. A script that uses state.random declares it last; later scripts keep it.
+// RandomName is the collection with the key of random numbers. It has one row, a string of 32 bytes
+// under the empty key. A script that Draws declares it last; later scripts keep it.
 const RandomName = "@random"
 
 // randomKey returns the key, which is empty before the first seed. at is the number of RandomName,
@@ -82,4 +82,16 @@ func (s *Script) ContinueDraws(other *Script) {
 	if s.Draws {
 		s.draws = draws{other.draws.index, other.draws.count, slices.Index(s.Names(), RandomName)}
 	}
+}
+
+// AppendSecret appends the secret from which math.random and ctx.random derive their numbers: the
+// key, and the index of the entry in 8 bytes, big endian, or 1 zero byte for a query. So commands,
+// queries, Draw and Reseed all hash inputs of different lengths. ok is false if there is no key.
+func (s *Script) AppendSecret(dst []byte) (_ []byte, ok bool) {
+	key := randomKey(s.View, slices.Index(s.View.Names(), RandomName))
+	dst = append(dst, key...)
+	if s.Entry == nil {
+		return append(dst, 0), len(key) > 0
+	}
+	return binary.BigEndian.AppendUint64(dst, uint64(s.Entry.Index)), len(key) > 0
 }

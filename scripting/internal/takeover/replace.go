@@ -130,14 +130,17 @@ func BeginOutbox(s *script.Script, space *state.Space, index core.Index) {
 // ZeroSeed returns a seed for a replacement of the script that is only tried.
 func ZeroSeed() []byte { return make([]byte, requests.SeedBytes) }
 
-// beginRandom gives a script that uses state.random a key, before its migrate runs. seed may be
-// nil.
+// beginRandom gives a script that draws a key, before its migrate runs. seed may be nil.
 func beginRandom(s *script.Script, space *state.Space, seed []byte) *core.Failure {
 	switch {
 	case !s.Draws:
 	case seed != nil:
 		script.Reseed(space, seed)
-	case !script.HasRandomKey(space.Live()):
+	case script.HasRandomKey(space.Live()):
+	case s.Rules.SecretRandom:
+		return script.Failed(installed.Refused, "the script draws random numbers, but the command has "+
+			"no seed for them; push the script with a client of version 0.10 or later").Failure
+	default:
 		return script.Failed(installed.Refused, "the script uses state.random, but the command has no "+
 			"seed for it; push the script with a client of version 0.4 or later, and spell the call "+
 			"state.random()").Failure

@@ -194,6 +194,8 @@ func SeedAt(name string) int {
 	switch name {
 	case Seed:
 		return 1
+	case Upgrade:
+		return 3
 	case Install:
 		return 4
 	case Push:

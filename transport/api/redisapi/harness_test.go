@@ -50,7 +50,7 @@ func with(t *testing.T, src scripting.Source, language uint32, test func(n *node
 
 func withConfig(t *testing.T, c Config, src scripting.Source, language uint32, test func(n *node)) {
 	synctest.Test(t, func(t *testing.T) {
-		m, err := scripting.New(src, scripting.Config{Language: language})
+		m, err := scripting.New(src, scripting.Config{Language: language, Seed: scripting.Seed{1}})
 		if err != nil {
 			t.Fatal(err)
 		}
