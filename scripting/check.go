@@ -1,9 +1,7 @@
 package scripting
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/sha256"
 	"slices"
 	"strings"
 
@@ -77,16 +75,7 @@ func CheckIn(src Source, language uint32) []Finding {
 // row types.
 func warningsOf(s *script.Script, src Source, ofRows []*ScriptError) []*ScriptError {
 	d, ignored := installed.Describe(s, src.Text)
-	hash := sha256.Sum256(src.Text)
-	isBuiltIn := slices.ContainsFunc(builtIns(), func(b builtIn) bool {
-		if s.Name != "" && s.Name != b.name { // saves reading the sources
-			return false
-		}
-		return bytes.Equal(b.newest().Text, src.Text) || slices.Contains(b.earlierHashes(), hash)
-	})
-	subject := lint.Subject{
-		Script: s, Text: src.Text, Description: d, IsBuiltIn: isBuiltIn, Answer: fullAnswer(),
-	}
+	subject := lint.Subject{Script: s, Text: src.Text, Description: d, Answer: fullAnswer()}
 	ignores := bundle.IgnoresOf(src.Name, src.Text)
 	return slices.DeleteFunc(slices.Concat(s.Warnings(), ignored, lint.Warnings(subject, src.Name),
 		ofRows, bundle.Foreign(src.Name, src.Text), ignores.Unknown()), ignores.Silences)

@@ -111,6 +111,7 @@ for i = 1, 200 do
 end
 return math.random(1000000)
 -- want: 312386
+-- 13 want: 575511
 ----
 -- a single value
 local n = state.value("n", 5)

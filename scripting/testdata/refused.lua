@@ -114,6 +114,7 @@ local s = require(name)
 return { name = "x", version = 1, commands = {f = function() end} }
 -- refused: 2: there is no module 'other'; it would be the file other.lua beside the script
 -- 5 refused: 2: require takes one name in quotes
+-- 13 refused: 2: module 'other' was not read with the script
 ----
 local s = require "../other"
 return { name = "x", version = 1, commands = {f = function() end} }
@@ -182,3 +183,4 @@ return { name = "x", version = 1, commands = {f = function() end} }
 -- refused: 1: there is no module 'my-lib'
 -- 5 refused: 1: require
 -- 7 refused: 1: 'my-lib' cannot be the name of a module
+-- 13 refused: 1: there is no module 'my-lib'

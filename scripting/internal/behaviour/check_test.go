@@ -50,7 +50,6 @@ return { name = "x", version = 1, commands = { both = function() return all.n:ge
 7 warning: the query write must not write
 8 warning: the query inner must not write
 9 warning: the query clock must not use ctx
-10 warning: math.random is public
 10 warning: the query dice must not use math.random
 11 warning: the query tell must not emit
 12 warning: the query wait must not use timer

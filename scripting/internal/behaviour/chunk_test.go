@@ -20,7 +20,7 @@ import (
 //	-- loads: why              New takes the script, and it is not run
 //
 // A chunk that comes to something else in version 5 of the language says so as well, with "-- 5
-// want:" and so on; likewise from version 7 to 10 on, with "-- 7 want:" and so on. The texts
+// want:" and so on; likewise from version 7 to 13 on, with "-- 7 want:" and so on. The texts
 // may leave out parts as " ... ". A chunk that is not a whole script (it has no line that begins
 // with "return { ") is the body of a command, with the maps kv and other to write to.
 const (
@@ -40,6 +40,7 @@ type chunk struct {
 	since8       map[string]string // from version 8 on, if that differs
 	since9       map[string]string // from version 9 on, if that differs
 	since10      map[string]string // from version 10 on, if that differs
+	since13      map[string]string // from version 13 on, if that differs
 }
 
 // in returns the chunk with what is expected in a version of the language.
@@ -47,6 +48,8 @@ func (c chunk) in(language uint32) chunk {
 	c.language = language
 	if language == OldestLanguage && len(c.old) > 0 {
 		c.want = c.old
+	} else if language >= 13 && len(c.since13) > 0 {
+		c.want = c.since13
 	} else if language >= 10 && len(c.since10) > 0 {
 		c.want = c.since10
 	} else if language >= 9 && len(c.since9) > 0 {
@@ -72,7 +75,7 @@ func chunksOf(tb testing.TB, file string) (all []chunk) {
 	for _, part := range strings.Split(string(b), "\n----\n") {
 		c := chunk{file: file, line: line, script: part, want: map[string]string{},
 			old: map[string]string{}, since7: map[string]string{}, since8: map[string]string{},
-			since9: map[string]string{}, since10: map[string]string{}}
+			since9: map[string]string{}, since10: map[string]string{}, since13: map[string]string{}}
 		for _, l := range strings.Split(part, "\n") {
 			c.whole = c.whole || strings.HasPrefix(l+" ", "return { ")
 			for _, kind := range []string{"want", "fails", "refused", "loads"} {
@@ -93,6 +96,9 @@ func chunksOf(tb testing.TB, file string) (all []chunk) {
 				}
 				if rest, ok := strings.CutPrefix(strings.TrimSpace(l), "-- 10 "+kind+": "); ok {
 					c.since10[kind] = rest
+				}
+				if rest, ok := strings.CutPrefix(strings.TrimSpace(l), "-- 13 "+kind+": "); ok {
+					c.since13[kind] = rest
 				}
 			}
 		}

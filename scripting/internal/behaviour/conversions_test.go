@@ -104,7 +104,7 @@ func TestConvertIsHeldToItsRules(t *testing.T) {
 		l.call("fill", 1, 3)
 		next := ledger(2, ledgerIndexes, converting(body))
 		tried := l.ask(trialQuery, next.Name, string(next.Text), NewestLanguage, "")
-		l.do(pushOver(t, l.Machine, next))
+		l.do(l.pushNewest(next))
 		inCommand := l.call("rename", 1, 9)
 		l.finish()
 		for _, got := range []string{tried, inCommand, l.ask("get", 1), l.ask(progressQuery)} {

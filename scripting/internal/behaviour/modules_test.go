@@ -138,3 +138,16 @@ func TestEscapesThatGiveOtherBytesAreRefused(t *testing.T) {
 		c.check(t, "lib.lua", "#!/bin/lua '\nreturn '\\xff'")
 	}
 }
+
+func TestCheckRefusesAssignmentInAModuleUnlessItIsExempt(t *testing.T) {
+	const main = "local m = require 'lib' return { name = 'm', version = 1, commands = m }"
+	const module = "local n\nreturn { set = function() n = 1 end }"
+	got := Check(readSource(t, write(t, "main.lua", main, "lib.lua", module)))
+	if len(got) != 1 || got[0].Warning || !strings.HasSuffix(got[0].Message, "[frozen-variable]") {
+		t.Errorf("got %v", got)
+	}
+	exempt := write(t, "main.lua", main, "lib.lua", "-- tidelock: ignore-file\n"+module)
+	if got := Check(readSource(t, exempt)); len(got) > 0 {
+		t.Errorf("got %v with the comment", got)
+	}
+}

@@ -176,25 +176,12 @@ func TestMachineOfNewDrawsOnlyWithASeed(t *testing.T) {
 	}
 }
 
-func TestCheckWarnsOfPublicRandomNumbers(t *testing.T) {
+func TestCheckWarnsOnlyOfDrawsInAQuery(t *testing.T) {
 	src := Source{Name: "m.lua", Text: []byte(`local random = state.random()
-		local function code() return math.random(1e6) end
-		local function jitter() return math.random(100), ctx.random(9) -- public
-		end
-		local function pin() return ctx.random(9999) end
-		return { name = "m", version = 1, commands = { c = function() return code(), jitter() end },
+		local function code() return math.random(1e6) end -- tidelock: ignore public-random
+		return { name = "m", version = 1, commands = { c = function() return code(), ctx.random(9) end },
 		  queries = { q = function() return random:token() end } }`)}
-	var got []string
-	for _, f := range Check(src) {
-		got = append(got, fmt.Sprintf("%d %t %.21s", f.Line, f.Warning, f.Message))
-	}
-	want := "[2 true math.random is public 5 true ctx.random is public: 7 true the query q must not ]"
-	if fmt.Sprint(got) != want {
-		t.Errorf("got %v, want %s", got, want)
-	}
-	for _, f := range Check(NewestRedis()) {
-		if strings.Contains(f.Message, "is public") {
-			t.Errorf("of a built-in machine: %v", f)
-		}
+	if got := Check(src); len(got) != 1 || !strings.HasPrefix(got[0].Message, "the query q must not") {
+		t.Errorf("got %v", got)
 	}
 }

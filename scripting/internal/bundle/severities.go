@@ -22,6 +22,7 @@ var Severities = map[string]Severity{
 	"decimal-compared":   Mistake,
 	"entry-as-key":       Mistake,
 	"ignored-annotation": Mistake,
+	"frozen-variable":    Mistake,
 	"ignored-argument":   Mistake,
 	"lost-change":        Mistake,
 	"lost-cursor":        Mistake,
@@ -52,7 +53,6 @@ var Severities = map[string]Severity{
 	"open-route":        Advice,
 	"optional-nil":      Advice,
 	"partial-index":     Advice,
-	"public-random":     Advice,
 	"repeated-migrate":  Advice,
 	"repeated-rollback": Advice,
 	"retried-draw":      Advice,
@@ -79,6 +79,7 @@ var Severities = map[string]Severity{
 	"nil-bound":       Deleted,
 	"optional-bound":  Deleted,
 	"unchecked-types": Deleted,
+	"public-random":   Deleted,
 }
 
 // SeverityOf returns the severity of a warning.

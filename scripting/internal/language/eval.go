@@ -61,6 +61,9 @@ func (s *interpreter) evaluate(f *lua.Frame, args []lua.Value) []lua.Value {
 	if err != nil {
 		chunk, err = f.CompileChunk(EvalName, source, globals)
 	}
+	if err == nil && s.Rules.StrictEscapes {
+		err = lua.CheckEscapes(lua.File{Name: EvalName, Text: []byte(source)})
+	}
 	if err != nil {
 		f.Raise(lua.String(err.Error()))
 	}

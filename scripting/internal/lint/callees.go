@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
 // maxCallees limits the calls that one comparison follows, because each may read a whole file.
@@ -41,8 +43,10 @@ func (c *checker) calleeOf(t *tree, node any) (callee function, ok bool) {
 // required returns the tree of the module for which a node stands, or nil.
 func (c *checker) required(t *tree, node any) *tree {
 	if call := t.callOf(t.valueOf(node), "require"); call != nil {
-		if module := c.treeOf(textOf(argument(call, 0)) + ".lua"); module != c.trees[0] {
-			return module
+		for _, path := range lua.ModulesOf(textOf(argument(call, 0))) {
+			if module := c.treeOf(path + ".lua"); module != c.trees[0] {
+				return module
+			}
 		}
 	}
 	return nil

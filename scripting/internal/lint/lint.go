@@ -22,7 +22,6 @@ type Subject struct {
 	*script.Script
 	Text        []byte // the bundle
 	Description core.Description
-	IsBuiltIn   bool   // its text is frozen, so it can have no comment that silences a warning
 	Answer      []byte // encoded: an answer of a service that has every field; may be nil
 }
 

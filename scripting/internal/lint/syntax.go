@@ -1,14 +1,10 @@
 package lint
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/yuin/gopher-lua/ast"
 )
-
-// publicMark is the comment by which an author accepts that a random number is public.
-const publicMark = "-- public"
 
 // checkSyntax applies the rules that need only a node and its surroundings.
 func (c *checker) checkSyntax(t *tree, node any) {
@@ -31,13 +27,6 @@ func (c *checker) checkSyntax(t *tree, node any) {
 	if name := declares(t, node); name != "" && inFunction {
 		c.warn("late-declaration", t, node.(*ast.FuncCallExpr).Func, "%s within a function; it works "+
 			"only while the script loads, so keep what it returns in a local", name)
-	}
-	if name := t.global(node); name == "math.random" || name == "ctx.random" && !c.IsBuiltIn {
-		object := node.(*ast.AttrGetExpr).Object
-		if !bytes.Contains(t.lines[min(max(object.Line(), 1), len(t.lines))-1], []byte(publicMark)) {
-			c.warn("public-random", t, object, "%s is public: a client can compute its results; draw "+
-				"secrets from state.random(), or end the line with %s", name, publicMark)
-		}
 	}
 	if test, ok := node.(*ast.RelationalOpExpr); ok && test.Operator != "==" &&
 		test.Operator != "~=" && (isDecimal(t, test.Lhs) || isDecimal(t, test.Rhs)) {
