@@ -1,7 +1,9 @@
 -- kv: a map from keys to values, with times to live, revisions, transactions and locks. It is the
 -- machine that runs when no other is named. The revision of a key is the index of the entry of the
--- log that wrote it last, and 0 if there is no such key. A key may also be an integer, and a
--- number may be sent as text.
+-- log that wrote it last, and 0 if there is no such key. A key may also be an integer.
+
+-- The types tell command lines how to read a word. The functions accept more, and check it themselves.
+-- tidelock: unchecked arguments
 
 local kv = state.map("kv", { expires = true, keep_expiry = false, changes = true })
 local since = state.value("since", 0)                -- the revision of keys from version 1
@@ -184,7 +186,7 @@ return {
 
   commands = {
     --- Sets a key, which then has no time to live.
-    ---@param key string|integer
+    ---@param key string
     ---@param value any
     ---@return "OK"
     put = with_nulls(function(key, value)
@@ -203,10 +205,10 @@ return {
     end, { depth = 2 }),
 
     --- Puts a key that expires, or only if it has a revision. Otherwise it fails with conflict.
-    ---@param key string|integer
+    ---@param key string
     ---@param value any
-    ---@param ttl_ms? integer|string the time to live, in milliseconds
-    ---@param if_revision? integer|string 0: only if there is no such key
+    ---@param ttl_ms? integer the time to live, in milliseconds
+    ---@param if_revision? integer 0: only if there is no such key
     ---@return integer # the new revision
     put_with = with_nulls(function(key, value, ttl_ms, if_revision)
       if if_revision ~= nil then expect(key, if_revision) end
@@ -215,9 +217,9 @@ return {
     end),
 
     --- Puts a key that expires at a time, as an export has it. A time in the past deletes the key.
-    ---@param key string|integer
+    ---@param key string
     ---@param value any
-    ---@param expires integer|string in milliseconds since 1970
+    ---@param expires integer in milliseconds since 1970
     ---@return "OK"
     put_until = with_nulls(function(key, value, expires)
       write(key, value)
@@ -226,9 +228,9 @@ return {
     end),
 
     --- Puts a key unless it exists, to import the rows of an earlier state without losing a write.
-    ---@param key string|integer
+    ---@param key string
     ---@param value any
-    ---@param expires? integer|string in milliseconds since 1970
+    ---@param expires? integer in milliseconds since 1970
     ---@return boolean # whether the key was missing
     put_missing = with_nulls(function(key, value, expires)
       if kv:has(key) then return false end
@@ -238,8 +240,8 @@ return {
     end),
 
     --- Gives a key a new time to live, or none.
-    ---@param key string|integer
-    ---@param ttl_ms? integer|string
+    ---@param key string
+    ---@param ttl_ms? integer
     ---@return boolean # whether there is such a key
     set_ttl = function(key, ttl_ms)
       if ttl_ms == nil then return kv:expire(key, nil) end
@@ -247,13 +249,13 @@ return {
     end,
 
     --- Deletes a key.
-    ---@param key string|integer
+    ---@param key string
     ---@return boolean # whether there was something to delete
     del = function(key) return del(key) end,
 
     --- Deletes a key if it has a revision. Otherwise it fails with conflict.
-    ---@param key string|integer
-    ---@param if_revision integer|string
+    ---@param key string
+    ---@param if_revision integer
     ---@return boolean # whether there was something to delete
     del_if = function(key, if_revision)
       expect(key, if_revision)
@@ -271,7 +273,7 @@ return {
     end,
 
     --- Writes new if the value is old; nil stands for no value, on either side.
-    ---@param key string|integer
+    ---@param key string
     ---@param old? any
     ---@param new? any
     ---@return "OK"
@@ -282,8 +284,8 @@ return {
     end),
 
     --- Adds to a number, from zero. Text that is a number stays text.
-    ---@param key string|integer
-    ---@param by? number|string
+    ---@param key string
+    ---@param by? number
     ---@return number # the sum
     incr = function(key, by)
       by = by or 1
@@ -299,8 +301,8 @@ return {
     end,
 
     --- Makes all writes if all conditions hold. Otherwise it fails with conflict.
-    ---@param conditions? { key?: string|integer, revision?: integer|string, value?: any, lock?: string|integer, token?: integer|string }[]
-    ---@param writes { op: "put"|"del", key: string|integer, value?: any, ttl_ms?: integer|string }[]
+    ---@param conditions? { key?: string, revision?: integer, value?: any, lock?: string, token?: integer }[]
+    ---@param writes { op: "put"|"del", key: string, value?: any, ttl_ms?: integer }[]
     ---@return integer # the revision of the keys that were put
     txn = with_nulls(function(conditions, writes)
       if conditions == nil then conditions = {} end
@@ -313,9 +315,9 @@ return {
     end, { depth = 3 }),
 
     --- Takes a lock for a time, or fails with held. Its owner may repeat the call.
-    ---@param name string|integer
+    ---@param name string
     ---@param owner string what no other client calls itself
-    ---@param ttl_ms integer|string
+    ---@param ttl_ms integer
     ---@return integer # the fencing token, which is higher for each new owner
     lock = function(name, owner, ttl_ms)
       need(type(owner) == "string" and owner ~= "", "owner must be a string that is not empty")
@@ -331,9 +333,9 @@ return {
     end,
 
     --- Keeps a lock for a time from now on, or fails with not_held.
-    ---@param name string|integer
+    ---@param name string
     ---@param owner string
-    ---@param ttl_ms integer|string
+    ---@param ttl_ms integer
     ---@return integer # the fencing token
     renew = function(name, owner, ttl_ms)
       local lock = held(name, owner)
@@ -342,7 +344,7 @@ return {
     end,
 
     --- Releases a lock, or fails with not_held.
-    ---@param name string|integer
+    ---@param name string
     ---@param owner string
     ---@return "OK"
     unlock = function(name, owner)
@@ -354,11 +356,11 @@ return {
 
   queries = {
     --- Returns the value of a key, or nil.
-    ---@param key string|integer
+    ---@param key string
     get = with_nulls(function(key) return kv:get(key) end),
 
     --- Reports whether there is such a key.
-    ---@param key string|integer
+    ---@param key string
     ---@return boolean
     has = function(key) return kv:has(key) end,
 
@@ -367,14 +369,14 @@ return {
     len = function() return kv:len() end,
 
     --- Returns a key with its value, its revision and what is left of its time to live, or nil.
-    ---@param key string|integer
+    ---@param key string
     ---@return { key: string|integer, value: any, revision: integer, ttl_ms?: integer }?
     entry = with_nulls(function(key) return entry(key) end),
 
     --- Returns a page of the entries whose keys begin with a prefix.
     ---@param prefix? string
-    ---@param from? string|integer next of the page before
-    ---@param limit? integer|string at most 10000 (default 1000)
+    ---@param from? string next of the page before
+    ---@param limit? integer at most 10000 (default 1000)
     ---@return { entries: { key: string|integer, value: any, revision: integer, ttl_ms?: integer }[], next?: string }
     list = with_nulls(function(prefix, from, limit)
       local entries, next = page(prefix, from, limit, entry)
@@ -383,8 +385,8 @@ return {
 
     --- Returns a page of the keys that begin with a prefix.
     ---@param prefix? string
-    ---@param from? string|integer next of the page before
-    ---@param limit? integer|string at most 10000 (default 1000)
+    ---@param from? string next of the page before
+    ---@param limit? integer at most 10000 (default 1000)
     ---@return { keys: (string|integer)[], next?: string }
     list_keys = function(prefix, from, limit)
       local keys, next = page(prefix, from, limit, function(key) return key end)
@@ -398,7 +400,7 @@ return {
     range = with_nulls(function(lo, hi, limit) return kv:range(lo, hi, limit) end),
 
     --- Returns who holds a lock, or nil.
-    ---@param name string|integer
+    ---@param name string
     ---@return { owner: string, token: integer, ttl_ms: integer }?
     holder = function(name)
       local lock = locks:get(name)

@@ -2,6 +2,7 @@ package behaviour
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -200,6 +201,19 @@ func replaceKV(t *testing.T, earlier Source, language uint32) {
 	} {
 		if f := apply(t, m, []core.Entry{commandEntry(core.Index(i+1), data)})[0].Failure; f != nil {
 			t.Fatalf("entry %d: %v", i+1, f)
+		}
+	}
+}
+
+// TestKVTakesMoreThanItDeclares: its types only say how a command line reads a word.
+func TestKVTakesMoreThanItDeclares(t *testing.T) {
+	w := newWarned(t, NewestLanguage, string(NewestKV().Text))
+	for i, call := range [][]byte{
+		encode(t, "put", 7, "seven"), encode(t, "put_with", "k", "v", "5000", "0"),
+		encode(t, "incr", "n", "2"), encode(t, "cas", 7, "seven"), encode(t, "cas", 7, nil, "again"),
+	} {
+		if f := cmp.Or(w.Admit(call), w.apply(call, nil).Failure); f != nil {
+			t.Errorf("call %d: %v", i+1, f)
 		}
 	}
 }

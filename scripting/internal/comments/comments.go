@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
@@ -27,6 +28,7 @@ const constant = `(-?[\d.]+|true|false|"[^"\\]*"|'[^'"\\]*')`
 
 var (
 	directive = quote.Pattern(`(?m)(^|\r)[ \t]*--+ *tidelock: *check types[ \t]*(\r|$)`)
+	unchecked = quote.Pattern(`(?m)(^|\r)[ \t]*--+ *tidelock: *unchecked arguments[ \t]*(\r|$)`)
 	keyword   = quote.Pattern(`\bfunction\b[\s\w.:]*\(`)
 	parameter = quote.Pattern(`^---\s*@param\s+([\w.]+)(\??)(.*)`)
 	result    = quote.Pattern(`^---\s*@return\s(.*)`)
@@ -36,6 +38,15 @@ var (
 
 // HasDirective reports whether a file has the line Directive.
 func HasDirective(text []byte) bool { return directive().Match(text) }
+
+// ChecksArguments reports whether the types of parameters are enforced in a script with this main
+// file. With lua.Rules.EnforcedTypes they are, unless it has "-- tidelock: unchecked arguments".
+func ChecksArguments(rules *lua.Rules, text []byte) bool {
+	if rules.EnforcedTypes {
+		return !unchecked().Match(text)
+	}
+	return HasDirective(text)
+}
 
 // File is the lines of a source file.
 type File []string
@@ -205,7 +216,7 @@ func prose(lines []string) string {
 	for _, line := range lines {
 		text := strings.TrimSpace(strings.TrimLeft(line, "- \t"))
 		if !strings.HasPrefix(text, "@") && !strings.HasPrefix(text, "tidelock: ignore") &&
-			!directive().MatchString(line) {
+			!directive().MatchString(line) && !unchecked().MatchString(line) {
 			kept = append(kept, text)
 		}
 	}

@@ -89,7 +89,7 @@ func newDescriber(s *script.Script, text []byte) *describer {
 func (r *describer) describe() core.Description {
 	s := r.script
 	d := core.Description{Name: s.Name, Version: s.Version, Doc: r.file("").Header(),
-		ChecksTypes: s.Rules.EnforcedTypes || comments.HasDirective(fileOf(r.sources, ""))}
+		ChecksTypes: comments.ChecksArguments(&s.Rules, fileOf(r.sources, ""))}
 	for _, name := range slices.Sorted(maps.Keys(s.Commands)) {
 		d.Functions = append(d.Functions, r.function(script.Command, name, s.Commands[name]))
 	}

@@ -25,9 +25,11 @@ func BindTypes(s *script.Script, file string, text []byte) ([]*bundle.ScriptErro
 	if s.Rules.EnforcedTypes {
 		b := parameterBinder{describer: newDescriber(s, text), main: file,
 			bound: map[*comments.Typed]*script.ArgumentTypes{}}
-		b.bind(script.Command, s.Commands)
-		b.bind(script.Query, s.Queries)
-		b.bind(script.Command, s.Internal)
+		if comments.ChecksArguments(&s.Rules, fileOf(b.sources, "")) {
+			b.bind(script.Command, s.Commands)
+			b.bind(script.Query, s.Queries)
+			b.bind(script.Command, s.Internal)
+		}
 		refusals = append(refusals, b.refusals...)
 		s.EnforceTypes()
 	}

@@ -37,7 +37,7 @@ func PrintMachine(w io.Writer, d core.Description) error {
 		fmt.Fprintf(&b, "  %s = %s\n", name, d.Named[name])
 	}
 	if hasTypes && !d.ChecksTypes {
-		b.WriteString("\nTypes are not checked until the script runs in version 13 of the language.\n")
+		b.WriteString("\nTypes are not checked.\n")
 	}
 	return write(w, b.String())
 }
