@@ -12,9 +12,9 @@ import (
 )
 
 type order struct {
-	ID    int    `msgpack:"id,omitempty"`
-	Item  string `msgpack:"item"`
-	Count int    `msgpack:"count"`
+	ID    int    `json:"id,omitempty"`
+	Item  string `json:"item"`
+	Count int    `json:"count"`
 }
 
 func main() {

@@ -7,6 +7,6 @@ func _(m *machine) session.Contract {
 	return session.Contract{
 		Machine: m, UserApplier: m, Discarder: m, Digester: m, CostlyDigester: m, StableDigester: m,
 		Stringer: m, Describer: m, Namer: m, Encoded: m, Holder: m, Watcher: m, Forecaster: m,
-		CommandLister: m,
+		CommandLister: m, Leveled: m,
 	}
 }

@@ -111,23 +111,26 @@ func (f *function) readResults() error {
 }
 
 // arguments decodes the arguments of a call. Missing ones are nil. The error is for the client.
-func (f *function) arguments(request []byte, c script.Call) ([]reflect.Value, error) {
+func (f *function) arguments(request command, c script.Call) ([]reflect.Value, error) {
 	if c.Arguments > len(f.parameters) {
 		return nil, fmt.Errorf("%s takes %d arguments, got %d", f.Signature(), len(f.parameters),
 			c.Arguments)
 	}
-	args := make([]reflect.Value, len(f.parameters))
+	args, decode := make([]reflect.Value, len(f.parameters)), gocodec.DecodeArgument
+	if request.ignoresJSON {
+		decode = gocodec.DecodeArgumentIgnoringJSON
+	}
 	for i, t := range f.parameters {
 		start, data := c.R.Pos(), value.AppendNil(nil)
 		var err error
 		if i < c.Arguments {
 			err = c.R.Skip()
-			data = request[start:c.R.Pos()]
+			data = request.data[start:c.R.Pos()]
 		} else if !gocodec.HasNil(t) {
 			return nil, fmt.Errorf("%s: %s is missing", f.Name, f.Parameters[i])
 		}
 		if err == nil {
-			args[i], err = gocodec.DecodeArgument(data, t)
+			args[i], err = decode(data, t)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %s: %w", f.Name, f.Parameters[i], err)

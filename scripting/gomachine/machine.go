@@ -36,6 +36,7 @@ type machine struct {
 	digest       uint64        // the digest of saved; zero: not computed yet
 	journal      []command     // commands that succeeded since saved
 	journalBytes int
+	ignoresJSON  bool // the feature level is below core.LevelJSONTags
 	hasWarned    bool // a state that does not survive a restore was reported
 
 	growth growth
@@ -47,7 +48,12 @@ type machine struct {
 type command struct {
 	ctx  Context
 	data []byte
+
+	ignoresJSON bool // as the machine did when it first ran the command
 }
+
+// SetLevel sets the feature level of the group for the following entries.
+func (m *machine) SetLevel(level core.FeatureLevel) { m.ignoresJSON = level < core.LevelJSONTags }
 
 // Apply implements core.StateMachine.
 func (m *machine) Apply(dst []core.Result, entries []core.Entry) ([]core.Result, error) {
@@ -60,7 +66,7 @@ func (m *machine) ApplyAs(
 ) ([]core.Result, error) {
 	for i, e := range entries {
 		ctx := Context{time.Unix(0, e.Time).UTC().Truncate(time.Millisecond), e.Index, users[i]}
-		r, err := m.apply(command{ctx, e.Data})
+		r, err := m.apply(command{ctx, e.Data, m.ignoresJSON})
 		if err != nil {
 			return dst, fmt.Errorf("machine %s, entry %d: %w", m.description.Name, e.Index, err)
 		}
@@ -73,7 +79,7 @@ func (m *machine) ApplyAs(
 }
 
 func (m *machine) apply(c command) (core.Result, error) {
-	r, hasRun := m.run(c.data, c.ctx, false)
+	r, hasRun := m.run(c, false)
 	switch {
 	case !hasRun:
 		return r, nil
@@ -90,13 +96,13 @@ func (m *machine) apply(c command) (core.Result, error) {
 
 // Query implements core.StateMachine.
 func (m *machine) Query(request []byte) core.Result {
-	r, _ := m.run(request, Context{}, true)
+	r, _ := m.run(command{data: request}, true)
 	return r
 }
 
 // run answers a request, and reports whether a function has run for it.
-func (m *machine) run(request []byte, ctx Context, isQuery bool) (_ core.Result, hasRun bool) {
-	c, err := script.OpenCall(request)
+func (m *machine) run(request command, isQuery bool) (_ core.Result, hasRun bool) {
+	c, err := script.OpenCall(request.data)
 	if err != nil {
 		return script.Failed(script.BadArguments, err.Error()), false
 	}
@@ -108,7 +114,7 @@ func (m *machine) run(request []byte, ctx Context, isQuery bool) (_ core.Result,
 	if err != nil {
 		return script.Failed(script.BadArguments, err.Error()), false
 	}
-	r, d := m.call(f, ctx, args)
+	r, d := m.call(f, request.ctx, args)
 	if d == nil {
 		return r, true
 	}
@@ -126,7 +132,7 @@ func (m *machine) undo() (err error) {
 		return fmt.Errorf("decode state: %w", err)
 	}
 	for _, c := range m.journal {
-		if r, _ := m.run(c.data, c.ctx, false); r.Failure != nil {
+		if r, _ := m.run(c, false); r.Failure != nil {
 			return fmt.Errorf("the command of entry %d is not deterministic: repeated, it fails with %v",
 				c.ctx.Index, r.Failure)
 		}

@@ -217,9 +217,10 @@ func ExampleCall_jsonTags() {
 	defer stop()
 
 	type receipt struct {
-		Number int    `json:"id"`      // read from id or Number; sent as Number
-		Item   string `msgpack:"item"` // read from and sent as item
+		Number int    `json:"id,omitempty"`
+		Item   string `json:"article" msgpack:"item"` // the msgpack tag wins
+		Count  int    `json:"count"`
 	}
-	fmt.Println(tidelock.Call[receipt](ctx, c, "place", Order{Item: "tea", Count: 2}))
-	// Output: {1 tea} <nil>
+	fmt.Println(tidelock.Call[receipt](ctx, c, "place", receipt{Item: "tea", Count: 2}))
+	// Output: {1 tea 2} <nil>
 }

@@ -210,7 +210,7 @@ func isDirect(t *testing.T, src []byte, typ reflect.Type) bool {
 	if !ok { // the result shares no memory with the source
 		return false
 	}
-	want, err := decodeFitted(src, typ, false)
+	want, err := decodeFitted(src, typ, fitter{})
 	if err != nil {
 		t.Fatalf("%.200x as %v: got %.500s, want %v", src, typ, describe(got), err)
 	}
@@ -347,7 +347,7 @@ func BenchmarkPage(b *testing.B) {
 		b.Run(name+"/fitted", func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				_, _ = decodeFitted(src, pageTypes[name], false)
+				_, _ = decodeFitted(src, pageTypes[name], fitter{})
 			}
 		})
 	}

@@ -118,8 +118,8 @@ func TestEmbeddedStructWithATakenName(t *testing.T) {
 		{DecodeResult, sealed{}, m{"by": "ann"}, "gocodec.sealed embeds a pointer to an unexported"},
 		{DecodeResult, sealed{}, m{"ID": 7}, "{7 <nil>}"},
 		// Replicas of all releases must agree on these.
-		{DecodeArgument, row{}, m{"Owner": "ann"}, `gocodec.row has no field "Owner"`},
-		{DecodeArgument, inlined{}, m{"ID": 7}, "msgpack: reflect"},
+		{DecodeArgumentIgnoringJSON, row{}, m{"Owner": "ann"}, `gocodec.row has no field "Owner"`},
+		{DecodeArgumentIgnoringJSON, inlined{}, m{"ID": 7}, "msgpack: reflect"},
 	} {
 		src, _ := AppendResult(nil, c.table)
 		v, err := c.decode(src, reflect.TypeOf(c.into))

@@ -28,6 +28,7 @@ const (
 // or that a number may be a time.
 type fitter struct {
 	isStrict      bool // see DecodeArgument
+	ignoresJSON   bool // see DecodeArgumentIgnoringJSON
 	triesDecoders bool // run custom decoders, to learn which one fails
 	hasTime       bool // a time.Time was seen
 

@@ -29,7 +29,7 @@ func (f *fitter) fields(n int, t reflect.Type, depth int) error {
 		if err := value.CheckKey(key); err != nil {
 			return err
 		}
-		if i, ok := l.promoted[string(key.Bytes)]; ok && !f.isStrict {
+		if i, ok := l.promoted[string(key.Bytes)]; ok && !f.ignoresJSON {
 			if apart == nil {
 				apart, isFilled = make([]pairs, len(l.embedded)), true
 			}
@@ -39,7 +39,7 @@ func (f *fitter) fields(n int, t reflect.Type, depth int) error {
 		}
 		field, isKnown := l.byName[string(key.Bytes)]
 		name := key.Bytes
-		if !isKnown && !f.isStrict {
+		if !isKnown && !f.ignoresJSON {
 			if field, isKnown = l.byJSON[string(key.Bytes)]; isKnown && named == nil {
 				named = l.namedIn(first, n)
 			}
@@ -157,7 +157,7 @@ func (f *fitter) similar(l *layout, key []byte) (field, string) {
 	}
 	for _, e := range l.embedded {
 		inner, name := f.similar(layoutOf(indirect(e.typ)), key)
-		if _, ok := l.promoted[name]; ok && !f.isStrict {
+		if _, ok := l.promoted[name]; ok && !f.ignoresJSON {
 			return inner, name
 		}
 	}
@@ -167,7 +167,8 @@ func (f *fitter) similar(l *layout, key []byte) (field, string) {
 // hasJSONName reports whether the json tag of a field counts.
 func (f *fitter) hasJSONName(l *layout, of field) bool {
 	_, isPromoted := l.promoted[of.jsonName]
-	return !f.isStrict && of.jsonName != "" && (isPromoted || l.byJSON[of.jsonName].name == of.name)
+	return !f.ignoresJSON && of.jsonName != "" &&
+		(isPromoted || l.byJSON[of.jsonName].name == of.name)
 }
 
 // hasField reports whether one of the n pairs that r reads next names a field.

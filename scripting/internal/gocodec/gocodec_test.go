@@ -9,29 +9,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
-func TestFieldWithOnlyAJSONTagIsLoggedOnce(t *testing.T) {
-	type order struct {
-		ID   int `json:"id"`
-		Item int `json:"item" msgpack:"item"`
-		Same int `json:"Same"`
-	}
-	layoutsRegistry.Delete(reflect.TypeFor[order]()) // for -count
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
-	_, _ = AppendResult(nil, order{})
-	if logged.Len() > 0 {
-		t.Errorf("a result: got %s", &logged)
-	}
-	for range 2 {
-		_, _ = AppendArgument(nil, []order{{}})
-	}
-	if got := logged.String(); strings.Count(got, "\n") != 1 ||
-		!strings.Contains(got, `sent="ID, not id"`) {
-		t.Errorf("got %s", got)
-	}
-}
-
 func TestFieldsWithOneNameAreLoggedOnce(t *testing.T) {
 	type Buyer struct{ ID, Name int }
 	type Seller struct{ ID, Name int }
@@ -56,7 +33,7 @@ func TestFieldsWithOneNameAreLoggedOnce(t *testing.T) {
 }
 
 // Replicas of different releases must decode a command alike, down to the text of an error.
-func TestArgumentsIgnoreJSONTags(t *testing.T) {
+func TestOldArgumentsIgnoreJSONTags(t *testing.T) {
 	type account struct {
 		ID int `json:"number"`
 	}
@@ -65,7 +42,8 @@ func TestArgumentsIgnoreJSONTags(t *testing.T) {
 		"Number": `gocodec.account has no field "Number"`,
 	} {
 		data := value.AppendNumber(value.AppendString(value.AppendMap(nil, 1), key), 7)
-		if _, err := DecodeArgument(data, reflect.TypeFor[account]()); err == nil || err.Error() != want {
+		_, err := DecodeArgumentIgnoringJSON(data, reflect.TypeFor[account]())
+		if err == nil || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

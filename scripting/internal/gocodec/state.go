@@ -157,7 +157,7 @@ func (s *State) checkFields(t reflect.Type, open map[reflect.Type]bool) error {
 // Encode encodes a state, which is addressable.
 func (s *State) Encode(v reflect.Value) ([]byte, error) {
 	if s.isRecursive {
-		if err := inspect(v, false, 0); err != nil {
+		if err := new(inspector).inspect(v, 0); err != nil {
 			return nil, err
 		}
 	}

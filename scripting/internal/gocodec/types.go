@@ -50,7 +50,8 @@ type layout struct {
 	embedded []field        // the embedded structs whose fields count as its own
 	promoted map[string]int // see addPromoted; indexes of embedded
 
-	warning sync.Once // for warnOfJSONTags
+	hasJSONTags bool    // one of those tags counts in an argument
+	sent        []field // the fields of an argument, if hasJSONTags
 }
 
 type field struct {
@@ -58,8 +59,9 @@ type field struct {
 	index      []int
 	typ        reflect.Type
 	omitsEmpty bool
-	jsonName   string // empty: none
-	isSealed   bool   // it is, or lies behind, an embedded pointer that is not exported
+	jsonName   string                   // empty: none
+	isOmitted  func(reflect.Value) bool // in layout.sent, by the json tag; nil: never
+	isSealed   bool                     // it is, or lies behind, an embedded pointer that is not exported
 
 	// isHidden is set for an inlined field if its struct has a later one of that name, which the
 	// library fills instead. It stays in the layout, because arguments are checked against it.
@@ -80,6 +82,7 @@ func layoutOf(t reflect.Type) *layout {
 		l.addFields(t)
 		l.addJSONNames()
 		l.addPromoted()
+		l.addSent(t)
 		l.losesData = losesData(t, l)
 	}
 	if _, isKnown := layoutsRegistry.Swap(t, l); !isKnown {

@@ -3,9 +3,7 @@ package gocodec
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"reflect"
-	"strings"
 	"time"
 )
 
@@ -13,9 +11,15 @@ import (
 // library has no limit: a value that refers to itself would overflow the stack.
 const maxNesting = 4096
 
-// inspect refuses what the library must not be given, and what its bytes would no longer show. With
-// dropsNil, that includes a nil that would not come back.
-func inspect(v reflect.Value, dropsNil bool, depth int) error {
+// inspector examines a value before it is encoded.
+type inspector struct {
+	isArgument  bool
+	hasJSONTags bool // it has found a struct of an argument whose json tags count
+}
+
+// inspect refuses what the library must not be given, and what its bytes would no longer show. In
+// an argument, that includes a nil that would not come back.
+func (in *inspector) inspect(v reflect.Value, depth int) error {
 	t := v.Type()
 	switch {
 	case isScalar(t):
@@ -25,7 +29,8 @@ func inspect(v reflect.Value, dropsNil bool, depth int) error {
 	case layoutOf(t).hasEncoder:
 		return nil
 	case t == numberType:
-		return refuse("a json.Number would become a string; convert it to a number")
+		return refuse("a json.Number would become a string; convert it to a number, or to a string to keep " +
+			"all its digits")
 	case depth > maxNesting:
 		return refuse("the value refers to itself, or nests deeper than %d", maxNesting)
 	}
@@ -34,26 +39,26 @@ func inspect(v reflect.Value, dropsNil bool, depth int) error {
 		if v.IsNil() {
 			return nil
 		}
-		if dropsNil && t.Kind() == reflect.Pointer && isNil(v.Elem()) {
+		if in.isArgument && t.Kind() == reflect.Pointer && isNil(v.Elem()) {
 			return refuse("a pointer to nil would become nil")
 		}
-		return inspect(v.Elem(), dropsNil, depth+1)
+		return in.inspect(v.Elem(), depth+1)
 	case reflect.Slice, reflect.Array:
 		for i := 0; i < v.Len() && !isScalar(t.Elem()); i++ {
-			if err := inspect(v.Index(i), dropsNil, depth+1); err != nil {
+			if err := in.inspect(v.Index(i), depth+1); err != nil {
 				return within(stepAt(i), err)
 			}
 		}
 	case reflect.Map:
-		return inspectMap(v, dropsNil, depth)
+		return in.inspectMap(v, depth)
 	case reflect.Struct:
-		l := layoutOf(t)
-		if dropsNil {
-			l.warning.Do(func() { warnOfJSONTags(t, l) })
+		fields := layoutOf(t).fields
+		if l := layoutOf(t); in.isArgument && l.hasJSONTags {
+			fields, in.hasJSONTags = l.sent, true
 		}
-		for _, f := range l.fields {
+		for _, f := range fields {
 			if inner, err := v.FieldByIndexErr(f.index); err == nil { // else its struct is nil
-				if err := inspect(inner, dropsNil, depth+1); err != nil {
+				if err := in.inspect(inner, depth+1); err != nil {
 					return within("."+f.name, err)
 				}
 			}
@@ -64,34 +69,18 @@ func inspect(v reflect.Value, dropsNil bool, depth int) error {
 	return nil
 }
 
-// warnOfJSONTags logs the fields of an argument that are not sent under the names in their json
-// tags. Programs of earlier releases may rely on the Go names, so those stay.
-func warnOfJSONTags(t reflect.Type, l *layout) {
-	var names []string
-	for _, f := range l.fields {
-		if s := t.FieldByIndex(f.index); f.jsonName != "" && f.jsonName != f.name && !l.isArray &&
-			tagOf(s).Name == "" {
-			names = append(names, fmt.Sprintf("%s, not %s", f.name, f.jsonName))
-		}
-	}
-	if names != nil {
-		slog.Warn("tidelock: json tags do not name the fields of an argument, so a script that expects "+
-			"those names gets nil; add msgpack tags", "type", t.String(), "sent", strings.Join(names, "; "))
-	}
-}
-
 var errNilInMap = errors.New("a table cannot hold nil; delete the key, or use an empty value")
 
-func inspectMap(v reflect.Value, dropsNil bool, depth int) error {
+func (in *inspector) inspectMap(v reflect.Value, depth int) error {
 	if isScalar(v.Type().Key()) && isScalar(v.Type().Elem()) {
 		return nil
 	}
 	for key, element := range v.Seq2() {
-		if err := inspect(key, dropsNil, depth+1); err != nil {
+		if err := in.inspect(key, depth+1); err != nil {
 			return err
 		}
-		err := inspect(element, dropsNil, depth+1)
-		if err == nil && dropsNil && isNil(element) {
+		err := in.inspect(element, depth+1)
+		if err == nil && in.isArgument && isNil(element) {
 			err = &pathError{err: errNilInMap}
 		}
 		if err != nil {

@@ -16,6 +16,10 @@
 // tag is a second name, and an embedded struct is filled even if another field has taken one of its
 // names.
 //
+// In encoding, a struct with json tags has the fields that package encoding/json would write: by
+// their names, "-", omitempty and omitzero, and with embedded structs flattened. A msgpack tag
+// overrides the json tag of its field.
+//
 // Decode reads most results in one pass. It leaves a result to the library, which takes several
 // times as long, if it meets a custom decoder, an array type or a struct with an embedded field.
 //

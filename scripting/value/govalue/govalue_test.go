@@ -277,7 +277,7 @@ func TestJSONTagIsASecondName(t *testing.T) {
 			t.Errorf("got %q, want %q", c[0], c[1])
 		}
 	}
-	comesBack(t, account{7, 5, "s"}, `{"ID":7,"Secret":"s","balance":5}`)
+	comesBack(t, account{7, 5, ""}, `{"account_id":7,"balance":5}`)
 }
 
 func TestEmptyStructTakesAnyValue(t *testing.T) {
