@@ -531,7 +531,7 @@ json = {}
 function json.encode(value) end
 
 --- Parses at most 8 MiB of JSON. Malformed text fails with `bad_arguments`.
---- So does an integer beyond 2^53; with `{ big = "string" }` it becomes its text.
+--- So does an integer beyond 2^53, or a number with more than 17 significant digits; with `{ big = "string" }` it becomes its text.
 ---@param text string
 ---@param options? { big: "string" }
 ---@return any
@@ -542,7 +542,7 @@ function json.decode(text, options) end
 function json.object() end
 
 --- Returns a deep copy, in which the fields that were `null` in an argument, a row or decoded text are `json.null`.
---- Store or return the copy. `json.null` is true in a condition, so test the fields of the original.
+--- `pairs` sees them in the copy. `json.null` is true in a condition, so test the fields of the original.
 ---@generic T
 ---@param value T
 ---@return T
