@@ -40,6 +40,10 @@ func (e encoder) fromAny(dst []byte, v any, depth int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if text, ok := v.(fmt.Stringer); ok && e.isExact && HasTooManyDigits(text.String()) {
+		return nil, fmt.Errorf("%w: number %.40s has more than %d significant digits; send it as text",
+			ErrInvalid, text, MaxDigits)
+	}
 	return AppendNumber(dst, f), nil
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
 )
 
-// languageAge is how long Fit trusts the cluster's word that a script runs in an older language.
+// languageAge is how long Language trusts the cluster's word that a script has an older language.
 const languageAge = time.Second
 
 // Fit returns encoded values, which may have the exact form of package jsonvalue, in the form that
@@ -19,27 +19,40 @@ func (m *Machine) Fit(ctx context.Context, o *Options, exact []byte) ([]byte, er
 	if jsonvalue.IsPlain(exact) {
 		return exact, nil
 	}
-	d, err := Describe(ctx, m.Service)
-	if err == nil && d.Language < jsonvalue.ExactFrom && m.mayLag(d, o) {
-		asked := time.Now()
-		if d, err = m.DescribeNow(ctx, o); d.Language > 0 && d.Language < jsonvalue.ExactFrom {
-			m.wasOlder.Store(&asked)
-		}
-	}
+	language, err := m.Language(ctx, o, jsonvalue.ExactFrom)
 	if err != nil {
 		return nil, err
 	}
-	return jsonvalue.For(d.Language, exact), nil
+	return jsonvalue.For(language, exact), nil
+}
+
+// Language returns the version of the language of the script, or zero. It may ask the cluster to
+// confirm a version below from; that time is taken from o.Timeout.
+func (m *Machine) Language(ctx context.Context, o *Options, from uint32) (uint32, error) {
+	d, err := Describe(ctx, m.Service)
+	if err == nil && d.Language < from && m.mayLag(d, o, from) {
+		asked := time.Now()
+		if d, err = m.DescribeNow(ctx, o); d.Language > 0 {
+			m.confirmed.Store(&confirmedLanguage{d.Language, asked})
+		}
+	}
+	return d.Language, err
+}
+
+// confirmedLanguage is the version of the language that the cluster has named, and when.
+type confirmedLanguage struct {
+	version uint32
+	at      time.Time
 }
 
 // mayLag reports whether the cluster has to confirm a description: this node may not have applied
 // the newest script yet. A read that may be old needs no leader, and a machine in Go has no script.
-func (m *Machine) mayLag(d core.Description, o *Options) bool {
+func (m *Machine) mayLag(d core.Description, o *Options, from uint32) bool {
 	if o.Level == core.Stale || o.Level == core.Bounded || d.Name != "" && d.Language == 0 {
 		return false
 	}
-	asked := m.wasOlder.Load()
-	return asked == nil || time.Since(*asked) >= languageAge
+	last := m.confirmed.Load()
+	return last == nil || last.version >= from || time.Since(last.at) >= languageAge
 }
 
 // DescribeNow describes the script by a linearizable query, whose time is taken from o.Timeout.

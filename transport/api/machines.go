@@ -90,12 +90,12 @@ type Machine struct {
 	Guard   core.Guard   // nil: there is no access control
 	Streams *Streams     // end with an error when the machine ends
 
-	script   atomic.Pointer[knownScript] // the most recently decoded script
-	times    atomic.Pointer[Times]       // see LastTimes
-	wasOlder atomic.Pointer[time.Time]   // when the cluster last had an older language; see Fit
-	owner    *Machines                   // nil for the default machine, like view
-	view     core.MachineService         // the service that Service wraps
-	evicted  chan struct{}               // closed when the machine is evicted
+	script    atomic.Pointer[knownScript]       // the most recently decoded script
+	times     atomic.Pointer[Times]             // see LastTimes
+	confirmed atomic.Pointer[confirmedLanguage] // see Language
+	owner     *Machines                         // nil for the default machine, like view
+	view      core.MachineService               // the service that Service wraps
+	evicted   chan struct{}                     // closed when the machine is evicted
 
 	users    int // guarded by owner.mu, like released
 	released time.Time

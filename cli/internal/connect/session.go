@@ -39,7 +39,11 @@ func Literals(words []string) ([]any, error) {
 		if err == nil {
 			args[i], err = value.ToAny(data)
 		} else if number := strings.TrimSpace(word); !strings.ContainsAny(number, `"[{`) {
-			args[i], err = json.Number(number), nil // too large: EncodeCall says so, with the function
+			if jsonvalue.IsRounded(err) {
+				err = fmt.Errorf(`%w: write '"%s"'`, err, number)
+			} else { // too large: EncodeCall says so, with the function
+				args[i], err = json.Number(number), nil
+			}
 		}
 		if err != nil {
 			err = fmt.Errorf("argument %d: %w", i+1, err)

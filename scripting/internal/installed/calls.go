@@ -27,9 +27,12 @@ func (i *Script) Bind(
 	case !ok:
 		c.Arguments = nil // the script says that it has no such function
 	case kind == script.Query && (i.types != nil || i.typed != nil): // APIs convert those of commands
-		c.ReadTexts(i.Language, f, listed.names)
+		err = c.ReadTexts(i.Language, f, listed.names)
 	}
-	plain, err := c.Bind(f.Parameters)
+	var plain []byte
+	if err == nil {
+		plain, err = c.Bind(f.Parameters)
+	}
 	if err != nil {
 		countRejection(i.Recorder, kind, request)
 		return nil, script.Failed(script.BadArguments, err.Error()).Failure

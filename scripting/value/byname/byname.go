@@ -135,8 +135,8 @@ func (c Call) find(name string) *Argument {
 
 // ReadTexts replaces each text by the value of its JSON, if f would refuse the text for its type.
 // It is for scripts that have their types checked. For language, see jsonvalue.For. names has
-// core.Description.Named, and may be nil.
-func (c Call) ReadTexts(language uint32, f core.Function, names *valuetype.Names) {
+// core.Description.Named, and may be nil. The error is for a number with too many digits.
+func (c Call) ReadTexts(language uint32, f core.Function, names *valuetype.Names) error {
 	for i, name := range f.Parameters {
 		a := c.find(name)
 		if a == nil || !a.IsText || names.OrAny(f.Annotation(i).Type).Accepts(a.Value) {
@@ -144,10 +144,14 @@ func (c Call) ReadTexts(language uint32, f core.Function, names *valuetype.Names
 		}
 		r := value.NewReader(a.Value)
 		text, _ := r.Next()
-		if data, err := jsonvalue.Exact(0).Parse(nil, text.Bytes); err == nil {
+		data, err := jsonvalue.Exact(0).Parse(nil, text.Bytes)
+		if err = jsonvalue.ErrorFor(language, err); err == nil {
 			a.Value, a.IsText = jsonvalue.For(language, data), false
+		} else if jsonvalue.IsRounded(err) {
+			return fmt.Errorf("parameter %s: %w, to a parameter of the type string", name, err)
 		}
 	}
+	return nil
 }
 
 // Bind returns the plain call of a function with these parameters; nil: their names are not known.

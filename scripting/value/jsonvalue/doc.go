@@ -14,7 +14,8 @@
 // null. The exact form keeps both, and is only for scripts from ExactFrom on; see Exact and For.
 //
 // Integers are exact below 2^53: Parse refuses longer ones, since JavaScript and other
-// readers of JSON may have rounded them before they were sent.
+// readers of JSON may have rounded them before they were sent. The exact form also refuses a number
+// with more digits than a float64 is printed with; see IsRounded.
 //
 // All APIs and the command line read JSON with this package. The command line prints a form of its
 // own, value.ToJSON, which writes integer keys as text.

@@ -2,6 +2,7 @@ package jsonvalue
 
 import (
 	"bytes"
+	"errors"
 
 	"github.com/tidelock-raft/tidelock/core/msgpack"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -10,8 +11,12 @@ import (
 // ExactFrom is the first version of the language whose scripts get the exact form.
 const ExactFrom = 10
 
+// DigitsFrom is the first version of the language whose scripts get no rounded numbers.
+const DigitsFrom = 13
+
 // Exact is a Limit that gives the exact form: an empty object is an empty map, and a member that is
-// null is a pair with nil. A call in that form must pass through For before it is sent.
+// null is a pair with nil. A call in that form must pass through For before it is sent. A number
+// with more than value.MaxDigits significant digits is an error; see IsRounded.
 type Exact Limit
 
 // Parse is the function Parse for the exact form.
@@ -41,6 +46,22 @@ func For(language uint32, exact []byte) []byte {
 		return exact
 	}
 	return Plain(exact)
+}
+
+// IsRounded reports whether the only fault of a text is a number with too many digits. The method
+// of Exact has then appended the whole value, in which that number is rounded.
+func IsRounded(err error) bool {
+	e, ok := errors.AsType[*SyntaxError](err)
+	return ok && e.IsRounded
+}
+
+// ErrorFor returns an error of Exact, or nil if a machine in a version of the language takes the
+// rounded value.
+func ErrorFor(language uint32, err error) error {
+	if language < DigitsFrom && IsRounded(err) {
+		return nil
+	}
+	return err
 }
 
 // IsPlain reports whether encoded values have neither an empty map nor a pair with nil, so that

@@ -32,8 +32,8 @@ func (p *parser) literal(dst []byte) ([]byte, error) {
 		return value.AppendString(dst, word), nil
 	}
 	parsed, err := p.all(dst, 0)
-	if err == nil {
-		return parsed, nil
+	if err == nil || IsRounded(err) {
+		return parsed, err
 	}
 	isTooDeep := p.isTooDeep &&
 		bytes.Count(word, []byte("["))+bytes.Count(word, []byte("{")) > maxValidDepth

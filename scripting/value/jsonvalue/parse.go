@@ -14,7 +14,8 @@ import (
 type SyntaxError struct {
 	Line, Column int // from 1; columns count characters
 	Reason       string
-	IsInexact    bool // the JSON is valid, but has an integer of 2^53 or more
+	IsInexact    bool // the JSON is valid, but has an integer of 2^53 or more, or IsRounded is set
+	IsRounded    bool // see the function IsRounded
 }
 
 // Error reads "line 1, column 5: reason".
@@ -55,6 +56,9 @@ func (p *parser) all(dst []byte, depth int) ([]byte, error) {
 	if err == nil && p.at < len(p.text) {
 		err = p.unexpected("the end of the text")
 	}
+	if err == nil && p.rounded != nil {
+		err = p.rounded
+	}
 	return dst, err
 }
 
@@ -70,6 +74,8 @@ type parser struct {
 	isExact         bool // see Exact
 	takesMaxInteger bool
 	isTooDeep       bool // parsing failed at value.MaxDepth
+
+	rounded *SyntaxError // about the first number with too many digits
 }
 
 // fail returns an error about the byte at an offset.
@@ -234,6 +240,11 @@ func (p *parser) number(dst []byte) ([]byte, error) {
 	if err != nil {
 		return dst, p.fail(start, "number %s is beyond the range of a double",
 			clip(p.text[start:p.at]))
+	}
+	if text := p.text[start:p.at]; p.isExact && p.rounded == nil && value.HasTooManyDigits(text) {
+		p.rounded = p.fail(start, "number %s has more than %d significant digits; send it as text",
+			clip(text), value.MaxDigits).(*SyntaxError)
+		p.rounded.IsInexact, p.rounded.IsRounded = true, true
 	}
 	return value.AppendNumber(dst, f), nil
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -27,6 +28,8 @@ type arguments struct {
 	count int
 	list  []byte // the encoded arguments, if there are no names
 	named []byname.Argument
+
+	rounded error // the refusal of a number that was rounded, unless the machine takes those
 }
 
 // arguments reads the arguments of the request, from its body or else from its URL.
@@ -49,7 +52,9 @@ func (x *exchange) arguments() (a arguments, err error) {
 	data, err := jsonvalue.Exact(limit).Arguments(nil, text)
 	if errors.Is(err, core.ErrTooLarge) {
 		return a, err
-	} else if err != nil {
+	}
+	rounded, err := splitRounded(err)
+	if err != nil {
 		return a, invalidJSON(err, `the body must be JSON, such as ["/home"]`)
 	}
 	size := len(text)
@@ -60,8 +65,18 @@ func (x *exchange) arguments() (a arguments, err error) {
 	if a, err = splitArguments(data); err != nil {
 		return a, err
 	}
+	a.rounded = rounded
 	err = x.fit(&a, x.options.Level)
 	return a, err
+}
+
+// splitRounded returns an error of package jsonvalue as arguments.rounded if it is about a rounded
+// number, and else as it is.
+func splitRounded(err error) (rounded, other error) {
+	if jsonvalue.IsRounded(err) {
+		return api.Malformed("%v", err), nil
+	}
+	return nil, err
 }
 
 // invalidJSON returns the error for a text that package jsonvalue has refused. want describes a
@@ -74,8 +89,15 @@ func invalidJSON(err error, want string) error {
 }
 
 // fit gives the arguments of a call, which are read in the exact form, the form that the machine
-// gets. The level is that of a query.
+// gets, or returns a.rounded. The level is that of a query.
 func (x *exchange) fit(a *arguments, level core.ReadLevel) error {
+	if a.rounded != nil {
+		o := api.Options{Level: level, Timeout: x.options.Timeout}
+		language, err := x.machine.Language(x.counted(x.request.Context()), &o, jsonvalue.DigitsFrom)
+		if x.options.Timeout = o.Timeout; err != nil || language >= jsonvalue.DigitsFrom {
+			return cmp.Or(err, a.rounded)
+		}
+	}
 	err := x.fitValues(&a.list, level)
 	for i := 0; i < len(a.named) && err == nil; i++ {
 		err = x.fitValues(&a.named[i].Value, level)
@@ -138,7 +160,9 @@ func (x *exchange) parameters() (a arguments, err error) {
 		text := []byte(values[0])
 		next := byname.Argument{Name: bare, Value: value.AppendString(nil, text)}
 		if isJSON {
-			if next.Value, err = jsonvalue.Exact(0).Parse(nil, text); err != nil {
+			if next.Value, err = jsonvalue.Exact(0).Parse(nil, text); jsonvalue.IsRounded(err) {
+				a.rounded = api.Malformed("parameter %s: %v", bare, err)
+			} else if err != nil {
 				return a, api.Malformed("parameter %s: %v", bare, err)
 			}
 		} else if literal, err := jsonvalue.Literal(nil, text); err == nil {
@@ -152,7 +176,7 @@ func (x *exchange) parameters() (a arguments, err error) {
 
 // clone returns arguments that share no memory with a.
 func (a *arguments) clone() arguments {
-	c := arguments{a.count, bytes.Clone(a.list), slices.Clone(a.named)}
+	c := arguments{a.count, bytes.Clone(a.list), slices.Clone(a.named), a.rounded}
 	for i := range c.named {
 		c.named[i].Value = bytes.Clone(c.named[i].Value)
 	}

@@ -116,7 +116,7 @@ func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
 		if x.isShared {
 			client, row = cutToken(row)
 		}
-		data, err := x.convertLine(free, row)
+		data, rounded, err := x.convertLine(free, row)
 		if errors.Is(err, core.ErrBusy) {
 			return nil, err
 		}
@@ -127,6 +127,7 @@ func (x *exchange) readLines(kinds []lineKind) ([]line, error) {
 			if l.err = l.read(data, kinds); l.err != nil {
 				l.kind = ""
 			}
+			l.args.rounded = rounded
 		}
 		if l.err != nil && x.isShared && !l.classify(row) {
 			return nil, api.Malformed("line %d must be an object with either a token or a call", len(lines))
@@ -141,10 +142,14 @@ func (x *exchange) fitLines(lines []line) error {
 	dates := dateReader{exchange: x}
 	for i := range lines {
 		if l := &lines[i]; l.err == nil {
-			if err := x.fit(&l.args, l.options.Level); err != nil {
+			switch err := x.fit(&l.args, l.options.Level); {
+			case err == nil:
+				dates.read(l)
+			case errors.Is(err, l.args.rounded):
+				l.kind, l.err = "", err
+			default:
 				return err
 			}
-			dates.read(l)
 		}
 	}
 	return nil
@@ -163,20 +168,20 @@ func (x *exchange) refuseSingleOptions() error {
 }
 
 // convertLine returns the canonical form of a line, in free if it fits, and counts its copies.
-func (x *exchange) convertLine(free, text []byte) ([]byte, error) {
+func (x *exchange) convertLine(free, text []byte) (data []byte, rounded, err error) {
 	limit, before := jsonvalue.Limit(x.server.node.MaxRequestBytes), x.hold.Bytes()
 	if err := x.hold.Take(limit.Cost(text), len(text)); err != nil {
-		return free, err
+		return free, nil, err
 	}
-	data, err := jsonvalue.Exact(limit).Envelope(free, text)
+	data, err = jsonvalue.Exact(limit).Envelope(free, text)
 	x.hold.Set(before)
-	switch {
+	switch rounded, err = splitRounded(err); {
 	case errors.Is(err, core.ErrTooLarge):
-		return free, err
+		return free, nil, err
 	case err != nil:
-		return free, invalidJSON(err, "each line of the body must be a JSON object")
+		return free, nil, invalidJSON(err, "each line of the body must be a JSON object")
 	}
-	return data, x.hold.Take(callCopies*len(data), len(text))
+	return data, rounded, x.hold.Take(callCopies*len(data), len(text))
 }
 
 // read sets the fields from the canonical form of a line.

@@ -168,7 +168,7 @@ func (b *batch) mayAskCluster() bool {
 	for i := range b.lines {
 		a := &b.lines[i].args
 		needsNames := a.named != nil && b.described == nil
-		needsLanguage := !isExact && !a.isPlain()
+		needsLanguage := !isExact && !a.isPlain() || a.rounded != nil
 		if needsNames || needsLanguage || a.mayHaveDate() {
 			return true
 		}

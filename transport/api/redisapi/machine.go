@@ -206,7 +206,7 @@ func (f *function) appendCall(
 // differently, such as 1.50, stays a string: Redis clients expect to read what they wrote.
 func (f *function) appendTyped(dst, arg []byte, limit jsonvalue.Limit) ([]byte, error) {
 	parsed, err := jsonvalue.Exact(limit).Literal(dst, arg)
-	if err != nil {
+	if err != nil && !jsonvalue.IsRounded(err) {
 		return nil, err
 	}
 	r := value.NewReader(parsed[len(dst):])
@@ -218,7 +218,7 @@ func (f *function) appendTyped(dst, arg []byte, limit jsonvalue.Limit) ([]byte, 
 	if t.Kind >= value.Array {
 		parsed = append(parsed[:len(dst)], jsonvalue.For(f.language, parsed[len(dst):])...)
 	}
-	return parsed, nil
+	return parsed, jsonvalue.ErrorFor(f.language, err)
 }
 
 // textOf returns the bytes of an encoded string, and any other value as JSON.

@@ -59,6 +59,8 @@ func TestJSONIsAValueOrRefused(t *testing.T) {
 		c.say(`put t ' {"b":1, "@type":2}'; get t`, `+OK $18 {"@@type":2,"b":1}`)
 		c.say(`put t '{"a":1,"a":2}'; put t 9007199254740993; put t '{"a"'; get t`,
 			`-ERR …twice -ERR …text +OK $4 {"a"`)
+		c.say(`put t [1234567890123456.78]; put t 1234567890123456.78; get t`,
+			`-ERR …text +OK $19 1234567890123456.78`)
 		c.say(`multi; put t [1e999]; exec`, `+OK -ERR …double -EXECABORT …`)
 	})
 }

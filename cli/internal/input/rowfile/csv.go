@@ -144,9 +144,13 @@ func ParseCell(dst, cell []byte, hasSemicolons bool) ([]byte, error) {
 	}
 	dst, err := jsonvalue.Exact(0).Parse(dst, cell)
 	if e, ok := errors.AsType[*jsonvalue.SyntaxError](err); ok && e.IsInexact {
-		return dst, fmt.Errorf("%.40q has an integer of 2^53 or more, which a number cannot hold "+
-			"exactly; keep it as text: declare the parameter as string, add --type COLUMN=text, or, "+
-			"within JSON, put it in quotes", cell)
+		what := "an integer of 2^53 or more"
+		if e.IsRounded {
+			what = fmt.Sprintf("more than %d significant digits", value.MaxDigits)
+		}
+		return dst, fmt.Errorf("%.40q has %s, which a number cannot hold exactly; keep it as text: "+
+			"declare the parameter as string, add --type COLUMN=text, or, within JSON, put it in quotes",
+			cell, what)
 	} else if ok {
 		return dst, fmt.Errorf("%.40q is %w, such as 1234.5, true or \"text\": %s", cell, ErrNotJSON,
 			e.Reason)

@@ -69,7 +69,7 @@ func encode(language uint32, call []json.RawMessage) ([]byte, error) {
 	values := make([]any, len(call))
 	for i, text := range call {
 		data, err := jsonvalue.Exact(0).Literal(nil, text)
-		if err == nil {
+		if jsonvalue.ErrorFor(language, err) == nil {
 			values[i], err = value.ToAny(data)
 		}
 		if err != nil {
