@@ -51,7 +51,7 @@
 ---@field keep_expiry? boolean if false, `set` and `set_all` clear the expiry time
 ---@field changes? boolean enables `changed`
 ---@field scan? boolean enables `scan`
----@field checked? boolean refuses rows that lack the type in the map's `---@type`
+---@field checked? boolean false accepts rows that lack the type in the map's `---@type`
 ---@field of? tidelock.Map the owner, each of whose rows has a map; enables `of`
 ---@field indexes? table<string,tidelock.Index> up to 8, by name
 
@@ -70,8 +70,9 @@ function state.map(name, options) end
 --- Declares a replicated value that starts as `initial`. Load time only.
 ---@param name string
 ---@param initial? any
+---@param options? {checked?:boolean}
 ---@return tidelock.Value<any>
-function state.value(name, initial) end
+function state.value(name, initial, options) end
 
 --- Declares up to 16 scopes, numbered 0 to n-1, such as the databases of Redis. Returns a function
 --- that gets or sets the scope of the current call. Load time only.
