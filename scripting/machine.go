@@ -91,8 +91,7 @@ type Machine struct {
 	meter     *Meter // nil: none
 	executing current.Executing
 
-	inCallback bool                 // the command of an answer runs
-	onOwnCall  func(command string) // may be nil
+	onOwnCall func(command string) // may be nil
 }
 
 var (

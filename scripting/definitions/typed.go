@@ -14,7 +14,7 @@ import (
 )
 
 // Script has the functions of a script with all their types, including those that use classes and
-// aliases, which the description of a machine leaves out.
+// aliases, which descriptions lack before version 13 of the language.
 type Script struct {
 	Name, Doc string
 	Functions []Function
@@ -71,7 +71,8 @@ func (r *reader) add(described core.Function) {
 	if r.files[file] == nil { // a machine names its main file after the script
 		file = r.main
 	}
-	for _, p := range r.files[file].AnnotateWith(r.declared.Names, &f.Function) {
+	typed := r.files[file].AnnotateTyped(r.declared.Names, &f.Function)
+	for _, p := range append(typed.Problems, typed.OfResults...) {
 		r.warn(file, p)
 	}
 	for i := range f.Parameters {

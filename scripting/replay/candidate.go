@@ -82,7 +82,7 @@ func (c *candidate) try(
 	c.function, c.otherInput = script.Text(call.Name), nil
 	s.Entry, s.Space, s.View, s.Effects = call.Entry, c.space, c.space.Live(), c.effects
 	s.Group, s.Caller, s.IsTimer, s.Clock = real.Group, real.Caller, real.IsTimer, real.Clock
-	s.MayWait, s.Scope = real.MayWait, real.Scope
+	s.MayWait, s.Scope, s.IsCallback = real.MayWait, real.Scope, real.IsCallback
 	s.ContinueDraws(real)
 	s.Rules.SecretRandom = real.Rules.SecretRandom // so that both draw the same numbers
 	s.Seed(call.Seed, true)

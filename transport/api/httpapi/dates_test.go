@@ -7,11 +7,9 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-const checked = "-- tidelock: check types\n"
-
 // echoOf returns a script whose command and query echo return their second argument.
-func echoOf(head, declared string) scripting.Source {
-	return scripting.Source{Name: "echo.lua", Text: []byte(head + `
+func echoOf(declared string) scripting.Source {
+	return scripting.Source{Name: "echo.lua", Text: []byte(`
 ---@alias When tidelock.Time
 
 ---@class Base
@@ -22,12 +20,7 @@ func echoOf(head, declared string) scripting.Source {
 ---@field next? Visit
 ---@field event? Event
 
----@alias Unchecked tidelock.Time
-
 ---@alias Event { k: "a", v: tidelock.Time }|{ k: "b", v: string }
-
----@type tidelock.Map<Visit>
-local visits = state.map("visits", { checked = true })
 
 ---@param v ` + declared + `
 local function echo(other, v) return v end
@@ -50,20 +43,17 @@ func TestDateIsATimeOnlyWhereOneIsEnforced(t *testing.T) {
 		{`When|"never"`, "$", "1005"},
 		{"When|string", "$", "$"},
 		{"Visit|table", `{"at":$}`, `{"at":$}`},
-		{"Unchecked", "$", "$"},
 		{"string", "$", "$"},
 		{"any", "[$]", "[$]"},
 	} {
 		withHost(t, "", func(h hosted) {
-			for head, result := range map[string]string{"": c.sent, checked: c.want} {
-				want := dated(`"value":` + result + ",")
-				h.Create("e", echoOf(head, c.declared))
-				for _, args := range []string{dated("[$," + c.sent + "]"), dated(`{"v":` + c.sent + "}")} {
-					h.expect("POST e/commands/echo "+args, 200, want)
-					h.expect("POST e/queries/echo "+args, 200, want)
-					h.expect(`POST e/batch {"command":"echo","args":`+args+"}", 200, want)
-					h.expect(`POST e/batch {"query":"echo","args":`+args+"}", 200, want)
-				}
+			want := dated(`"value":` + c.want + ",")
+			h.Create("e", echoOf(c.declared))
+			for _, args := range []string{dated("[$," + c.sent + "]"), dated(`{"v":` + c.sent + "}")} {
+				h.expect("POST e/commands/echo "+args, 200, want)
+				h.expect("POST e/queries/echo "+args, 200, want)
+				h.expect(`POST e/batch {"command":"echo","args":`+args+"}", 200, want)
+				h.expect(`POST e/batch {"query":"echo","args":`+args+"}", 200, want)
 			}
 		})
 	}
@@ -71,7 +61,7 @@ func TestDateIsATimeOnlyWhereOneIsEnforced(t *testing.T) {
 
 func TestOtherTextIsNoTime(t *testing.T) {
 	withHost(t, "", func(h hosted) {
-		h.Create("e", echoOf(checked, "tidelock.Time"))
+		h.Create("e", echoOf("tidelock.Time"))
 		for _, text := range []string{"2027-02-30T00:00:00.000Z", "2027-01-02", "2027-01-02T00:00:00Z"} {
 			h.expect(`POST e/queries/echo {"v":"`+text+`"}`, 400, "v must be tidelock.Time")
 		}
@@ -80,7 +70,7 @@ func TestOtherTextIsNoTime(t *testing.T) {
 
 func TestFollowedQueryTakesADate(t *testing.T) {
 	withHost(t, "", func(h hosted) {
-		h.Create("e", echoOf(checked, "tidelock.Time"))
+		h.Create("e", echoOf("tidelock.Time"))
 		const date = "1970-01-01T00:00:01.005Z"
 		h.line(h.stream("e/queries/echo?follow&v="+date), "1005")
 		for _, more := range []string{"", `,"machine":"e"`} {

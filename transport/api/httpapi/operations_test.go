@@ -9,7 +9,7 @@ import (
 )
 
 func TestTypesReachOpenAPIAndURLs(t *testing.T) {
-	url := machine(t, scripting.Source{Name: "x.lua", Text: []byte(`-- tidelock: check types
+	url := machine(t, scripting.Source{Name: "x.lua", Text: []byte(`
 return { name = "x", version = 1, commands = { none = function() end }, queries = {
   --- Returns its arguments.
   ---@param s string
@@ -38,5 +38,35 @@ return { name = "x", version = 1, commands = { none = function() end }, queries 
 	response, text := ask(t, "GET", url+"/v1/queries/echo?s=1&n=two", "")
 	if response.StatusCode != 400 || !strings.Contains(text, "n must be integer?") {
 		t.Errorf("got %d %s", response.StatusCode, text)
+	}
+}
+
+func TestClassesAndAliasesReachOpenAPIAndURLs(t *testing.T) {
+	url := machine(t, scripting.Source{Name: "x.lua", Text: []byte(`---@alias Id integer
+---@class Node
+---@field size 1|2
+---@field next? Node
+
+---@param id Id
+---@param node? Node
+local function echo(id, node) return { id, node } end
+return { name = "x", version = 1, commands = { echo = echo }, queries = { echo = echo } }`)})
+	echo := validDocument(t, url).Paths.Find("/v1/commands/echo").Post
+	body := echo.RequestBody.Value.Content.Get("application/json").Schema.Value
+	id, node := body.Properties["id"].Value, body.Properties["node"].Value
+	if !id.Type.Is("integer") || strings.Join(node.Required, ",") != "size" {
+		t.Errorf("got the schemas %+v and %+v", id, node)
+	}
+	for path, method := range map[string]string{"/v1/queries/echo": "GET", "/v1/commands/echo": "POST"} {
+		for arguments, want := range map[string]string{
+			"?id=1":                         `"value":[1]`,
+			"?id=1&node=%7B%22size%22:2%7D": `"value":[1,{"size":2}]`,
+			"?id=1&node=%7B%22size%22:3%7D": "node.size must be 1|2, got 3",
+			"?id=one":                       "id must be Id",
+		} {
+			if _, text := ask(t, method, url+path+arguments, ""); !strings.Contains(text, want) {
+				t.Errorf("%s%s: got %s, want %s", path, arguments, text, want)
+			}
+		}
 	}
 }

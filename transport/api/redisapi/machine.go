@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	"github.com/tidelock-raft/tidelock/scripting/value/batch"
 	"github.com/tidelock-raft/tidelock/scripting/value/jsonvalue"
+	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
@@ -32,6 +33,7 @@ type function struct {
 	isRedis   bool
 	installed core.Index // the index at which its script was installed
 	language  uint32     // of its script
+	texts     []bool     // by parameter; see isText
 
 	mayTake       bool // it may remove data that is lost if the reply is not delivered
 	isBlockingPop bool
@@ -47,11 +49,13 @@ func newMachine(d core.Description, hasBatch bool) *machine {
 	}
 	isServed := m.isRedis &&
 		slices.ContainsFunc(d.Functions, func(f core.Function) bool { return f.Name == serveCommand })
+	names := valuetype.NamesOf(d.Named)
 	for _, name := range []func(string) string{strings.ToLower, strings.Clone} {
 		for _, f := range slices.Backward(d.Functions) { // a command hides a query of its name
 			one := &function{Function: f, isRedis: m.isRedis, installed: m.installed, isServed: isServed}
 			one.language = d.Language
 			one.classify()
+			one.findTexts(names)
 			m.functions[name(f.Name)] = one
 		}
 	}
@@ -160,9 +164,14 @@ func (f *function) takes(n int) bool {
 func (f *function) isKey(i int) bool { return i < len(f.Parameters) && f.Parameters[i] == "key" }
 
 // isText reports whether parameter i is a string: by its annotation, or else because it is a key.
-func (f *function) isText(i int) bool {
-	declared := strings.TrimSuffix(f.Annotation(i).Type, "?")
-	return declared == "string" || declared == "" && f.isKey(i)
+func (f *function) isText(i int) bool { return i < len(f.texts) && f.texts[i] }
+
+func (f *function) findTexts(names *valuetype.Names) {
+	for i := range f.Parameters {
+		declared := f.Annotation(i).Type
+		f.texts = append(f.texts,
+			declared == "" && f.isKey(i) || declared != "" && names.OrAny(declared).IsText())
+	}
 }
 
 // cost returns an upper bound of the memory that a call needs until it is answered.

@@ -190,9 +190,9 @@ func FuzzInput(f *testing.F) {
 }
 
 func TestAnnotationsConvertAndCheckArguments(t *testing.T) {
-	text := scripting.TypesDirective + `
+	text := `---@alias Name string
 return { name = "typed", version = 1, commands = {
-  ---@param name string
+  ---@param name Name
   ---@param n integer
   openAccount = function(name, n) return { name, n } end,
 } }`

@@ -11,9 +11,11 @@ import (
 func TestDescribesTheScript(t *testing.T) {
 	c := connecttest.Running(t, scripting.Source{Name: "m.lua", Text: []byte(
 		"return { name = 'm', version = 2, commands = {\n" +
-			"-- Adds\x1b. More.\n---@param n integer how much\nadd = function(n) end } }")})
+			"-- Adds\x1b. More.\n---@param n integer how much\nadd = function(n) end,\n" +
+			"---@alias Id integer\n---@param id Id\nget = function(id) end } }")})
 	for line, want := range map[string]string{
-		"": "m version 2\n\nCommands:\n  add(n: integer)\n      Adds\\u001b.\n\nTypes",
+		"": "m version 2\n\nCommands:\n  add(n: integer)\n      Adds\\u001b.\n" +
+			"  get(id: Id)\n\nTypes:\n  Id = integer\n",
 		"add": "command add(n: integer), at m.lua:4\nAdds\\u001b. More.\n" +
 			"  n  integer  how much\n",
 		"ad":            "the nearest name is add",

@@ -58,12 +58,12 @@ type generated struct {
 	reader   *client.Client
 }
 
-// eachSample calls check for the files of a script that checks types, and of one that does not.
+// eachSample calls check for the files of two scripts.
 func eachSample(t *testing.T, check func(g *generated, s sample) (kind string)) map[string]int {
 	counts := map[string]int{}
-	for i, head := range []string{"", "-- tidelock: check types\n"} {
+	for i := range 2 {
 		g := &generated{random: rand.New(rand.NewPCG(*seed, uint64(i)))}
-		g.cluster = start(t, write(t, "generated.lua", head+g.script()))
+		g.cluster = start(t, write(t, "generated.lua", g.script()))
 		var err error
 		if g.reader, err = client.New(client.Config{
 			Endpoints: strings.Split(g.Endpoints(), ","), Timeout: time.Minute,

@@ -67,7 +67,7 @@ func TestMistakesHaveExitCodes(t *testing.T) {
 	}
 }
 
-func TestUnreadableTypesBecomeAnyWithAWarning(t *testing.T) {
+func TestUnreadableTypesBecomeAnyWithAWarningInVersion12(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.lua")
 	writeFile(t, path, `---@alias Ping Pong|string
 ---@alias Pong Ping?
@@ -83,7 +83,7 @@ local commands = {}
 ---@param c Missing[]
 function commands.f(a, b, c) end
 return { name = "a", version = 1, commands = commands }`)
-	code, out, messages := runTypes(path, "--typescript")
+	code, out, messages := runTypes(path, "--typescript", "--language=12")
 	for _, want := range []string{
 		"a.lua:2: the annotation is ignored: Pong is defined by itself",
 		"a.lua:4: the annotation is ignored: unknown type fun",

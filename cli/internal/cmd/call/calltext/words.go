@@ -42,7 +42,7 @@ func FromWords(list []string, d core.Description, otherNames ...string) (connect
 		isQuery = len(found) > 0 && found[0].IsQuery
 	}
 	f, _ := d.Find(list[0], isQuery)
-	args, err := connect.Literals(quoteStrings(f, list[1:]))
+	args, err := connect.Literals(quoteStrings(d, f, list[1:]))
 	if isQuery {
 		return connect.Query(list[0], args...), err
 	}
@@ -66,7 +66,7 @@ func Try(
 	}
 	d, describeErr := describe()
 	function, _ := d.Find(c.Name, c.Kind == core.RequestQuery)
-	typed := quoteStrings(function, list)
+	typed := quoteStrings(d, function, list)
 	if describeErr != nil || slices.Equal(typed, list) {
 		return err
 	}
@@ -91,10 +91,10 @@ func NeedsLookup(list []string, d core.Description) bool {
 }
 
 // quoteStrings puts the words in quotes that their parameters accept only as strings.
-func quoteStrings(f core.Function, list []string) []string {
-	list = slices.Clone(list)
+func quoteStrings(d core.Description, f core.Function, list []string) []string {
+	list, names := slices.Clone(list), valuetype.NamesOf(d.Named)
 	for i, word := range list {
-		t := valuetype.OrAny(f.Annotation(i).Type)
+		t := names.OrAny(f.Annotation(i).Type)
 		data, err := jsonvalue.Literal(nil, []byte(word))
 		if text := value.AppendString(nil, word); (err != nil || !t.Accepts(data)) && t.Accepts(text) &&
 			f.Annotation(i).Type != "" {

@@ -1,4 +1,3 @@
--- tidelock: check types
 local carts = state.map("carts", { expires = true })
 local items = state.map("items", { of = carts })
 local notes = state.map("notes", { of = carts })
