@@ -34,15 +34,16 @@ func New(s program.Streams) *cli.Command {
 		Name: "check", Usage: "check a script for errors", ArgsUsage: "SCRIPT",
 		Description: "Prints the errors and warnings of a script and of the files that it requires,\n" +
 			"one file:line: message per line. The exit code is 65 if a node would refuse the script,\n" +
-			"and 0 if there are only warnings, or 1 with --strict. A warning ends with its name; the\n" +
-			"comment -- tidelock: ignore NAME silences it in that line or the next.\n\n" +
+			"and 0 if there are only warnings, or 1 with --strict. A note fails nothing. The comment\n" +
+			"-- tidelock: ignore NAME, with the name in brackets, exempts that line or the next, and\n" +
+			"-- tidelock: ignore-file exempts a whole file.\n\n" +
 			"  tidelock check bank.lua\n" +
 			"  tidelock check bank.lua --strict\n" +
 			"  tidelock check bank.lua --language 5\n" +
 			"  tidelock check bank.lua --output json",
 		Flags: []cli.Flag{scriptfile.LanguageFlag(), program.OutputFlag(), &cli.BoolFlag{
 			Name: "strict", DisableDefaultText: true,
-			Usage: "fail if there is a warning other than optional-bound",
+			Usage: "fail if there is a warning",
 		}},
 		Action: connect.LocalAction(1, func(c *cli.Context, asJSON bool) error {
 			language, err := scriptfile.Language(c)
@@ -54,46 +55,52 @@ func New(s program.Streams) *cli.Command {
 	}
 }
 
-// finding is an error or a warning in JSON.
+// finding is an error, a warning or a note in JSON.
 type finding struct {
 	File     string `json:"file"`
 	Line     int    `json:"line,omitempty"` // 0: the whole file
-	Severity string `json:"severity"`       // error or warning
+	Severity string `json:"severity"`       // error, warning or note
 	Message  string `json:"message"`
-	Name     string `json:"name,omitempty"` // of a warning
+	Name     string `json:"name,omitempty"` // of the rule; empty if the script does not load
 }
-
-// failsStrict reports whether a warning fails --strict. optional-bound does not, because it also
-// applies to scripts that pass --strict in earlier releases.
-func (f finding) failsStrict() bool { return f.Name != "optional-bound" }
 
 func run(o Options) error {
 	src, err := scripting.ReadSource(o.Script)
 	if err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}
-	list, refused := []finding{}, false
-	for _, f := range scripting.CheckIn(src, o.Language) {
-		row := finding{filepath.Join(filepath.Dir(o.Script), f.File), f.Line, "error", f.Message, ""}
+	list, found := []finding{}, scripting.CheckIn(src, o.Language)
+	for _, f := range found {
+		severity := "error"
 		if f.Warning {
-			row.Severity, row.Name = "warning", f.Name()
-			if o.JSON {
-				row.Message = strings.TrimSuffix(f.Message, " ["+row.Name+"]")
-			}
+			severity = "warning"
 		}
-		refused = refused || !f.Warning
-		list = append(list, row)
+		list = append(list, o.findingOf(f, severity))
+	}
+	for _, f := range scripting.Notes(src, o.Language) {
+		list = append(list, o.findingOf(f, "note"))
 	}
 	if err := report(o, list); err != nil {
 		return err
 	}
-	if refused {
+	if i := slices.IndexFunc(list, func(f finding) bool { return f.Severity == "error" }); i >= 0 {
+		if name := list[i].Name; name != "" && !o.JSON {
+			fmt.Fprintln(o.Err, scripting.Exemption(name))
+		}
 		return exit.Reported(exit.Mark(errors.New("check"), exit.ErrRefused))
 	}
-	if o.isStrict && slices.ContainsFunc(list, finding.failsStrict) {
+	if o.isStrict && len(found) > 0 {
 		return exit.Reported(errors.New("check"))
 	}
 	return nil
+}
+
+func (o Options) findingOf(f scripting.Finding, severity string) finding {
+	message := f.Message
+	if o.JSON && f.Name() != "" {
+		message = strings.TrimSuffix(message, " ["+f.Name()+"]")
+	}
+	return finding{filepath.Join(filepath.Dir(o.Script), f.File), f.Line, severity, message, f.Name()}
 }
 
 func report(o Options, list []finding) error {
@@ -105,8 +112,8 @@ func report(o Options, list []finding) error {
 		if f.Line > 0 {
 			location = fmt.Sprintf("%s:%d", f.File, f.Line)
 		}
-		if f.Severity == "warning" {
-			location += ": warning"
+		if f.Severity != "error" {
+			location += ": " + f.Severity
 		}
 		if _, err := quote.Fprintf(o.Out, "%s: %s\n", location,
 			strings.ReplaceAll(f.Message, "\n", " ")); err != nil {

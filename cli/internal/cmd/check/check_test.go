@@ -32,9 +32,13 @@ func TestCheck(t *testing.T) {
 				"before its use [undefined-name]\n", ""},
 		{[]string{"testdata/warned.lua"}, exit.OK, unused, ""},
 		{[]string{"testdata/warned.lua", "--strict"}, exit.Failed, unused, ""},
-		{[]string{"testdata/bound.lua", "--strict"}, exit.OK, "testdata/bound.lua:2: warning: n is nil " +
-			"if a client leaves it out, and remove then deletes as if it had no to; write n or " +
-			`fail("bad_arguments") [optional-bound]` + "\n", ""},
+		{[]string{"testdata/bound.lua", "--strict"}, exit.Refused, "testdata/bound.lua:2: remove fails " +
+			"without a bound; to delete every row, write remove { all = true } [unbounded-remove]\n",
+			"-- tidelock: ignore unbounded-remove"},
+		{[]string{"testdata/bound.lua", "--language=12"}, exit.OK, "", ""},
+		{[]string{"testdata/noted.lua", "--strict"}, exit.OK, "testdata/noted.lua:2: note: since " +
+			"version 13 of the language, nil or false with a message fails the command, and undoes its " +
+			"writes; if it is to succeed, return one value [failing-return]\n", ""},
 		{[]string{"testdata/allow.lua", "--strict"}, exit.OK, "", ""},
 		{[]string{"testdata/warned.lua", "--output=json"}, exit.OK,
 			`[{"file":"testdata/warned.lua","line":1,"severity":"warning",` +
@@ -49,7 +53,7 @@ func TestCheck(t *testing.T) {
 		{[]string{"testdata/allow.lua", "--language=5"}, exit.Refused, "testdata/allow.lua:1: the " +
 			"returned table has a field 'allow'; there are name, version, commands, queries, limits, " +
 			"invariant, migrate and rollback\n", ""},
-		{[]string{"a", "--language=0"}, exit.Usage, "", "--language must be from 5 to 12, got 0"},
+		{[]string{"a", "--language=0"}, exit.Usage, "", "--language must be from 5 to 13, got 0"},
 		{nil, exit.Usage, "", "check: wrong number of arguments: got 0, want SCRIPT"},
 		{[]string{"a", "b"}, exit.Usage, "", "check: wrong number of arguments: got 2"},
 		{[]string{"a", "--output", "xml"}, exit.Usage, "", "--output must be table or json, got \"xml\""},

@@ -102,13 +102,17 @@ func (s *shell) verify(ctx context.Context) error {
 
 // check prints the errors and warnings of a script.
 func check(w io.Writer, src scripting.Source, language uint32) (err error) {
+	problem := "the script has errors"
 	for _, f := range scripting.CheckIn(src, language) {
 		if f.Warning {
 			fmt.Fprintln(w, "warning:", quote.Lines(f.ScriptError.Error()))
 			continue
 		}
 		fmt.Fprintln(w, quote.Lines(f.ScriptError.Error()))
-		err = exit.Mark(errors.New("the script has errors"), exit.ErrRefused)
+		if f.Name() != "" {
+			problem = "the script has errors; " + scripting.Exemption(f.Name())
+		}
+		err = exit.Mark(errors.New(problem), exit.ErrRefused)
 	}
 	return err
 }
@@ -149,7 +153,7 @@ func (s *shell) push(ctx context.Context) error {
 	}
 	o := script.PushOptions{Options: s.Options.Options, Language: s.Language}
 	var printed strings.Builder // by check
-	scriptfile.Warn(&printed, s.seen.script, scripting.NewestLanguage)
+	scriptfile.Warn(&printed, s.seen.script, s.Language)
 	lines := slices.Collect(strings.Lines(printed.String()))
 	o.Err = progress.Hidden{Writer: unrepeated{s.Out, lines}}
 	if err := script.Push(ctx, o, s.seen.script); err != nil {

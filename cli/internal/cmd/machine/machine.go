@@ -161,6 +161,9 @@ func readScript(
 	if err != nil {
 		return false, err
 	}
+	if err := scriptfile.Vet(src, scripting.NewestLanguage); err != nil {
+		return false, err
+	}
 	loaded, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
 	if err != nil {
 		return false, exit.Mark(err, exit.ErrRefused)

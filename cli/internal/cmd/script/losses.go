@@ -21,7 +21,7 @@ import (
 // warnOfSource prints the warnings of tidelock check.
 func (c *change) warnOfSource() {
 	var printed strings.Builder
-	scriptfile.Warn(io.MultiWriter(c.options.Err, &printed), c.src, scripting.NewestLanguage)
+	scriptfile.Warn(io.MultiWriter(c.options.Err, &printed), c.src, c.language)
 	c.checked = printed.String()
 }
 

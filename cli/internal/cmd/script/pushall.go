@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
+	"github.com/tidelock-raft/tidelock/cli/internal/input/scriptfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -52,7 +53,10 @@ func (p *pushing) run(ctx context.Context, o PushOptions, r *rollout) error {
 		if p.outline, err = outlineOf(p.src, p.language); err != nil {
 			return nil, exit.Mark(err, exit.ErrRefused)
 		}
-		c := change{src: p.src, options: o.Options}
+		if err := scriptfile.Vet(p.src, p.language); err != nil {
+			return nil, err
+		}
+		c := change{src: p.src, options: o.Options, language: p.language}
 		c.warnOfSource()
 		p.checked = c.checked
 		return p, nil

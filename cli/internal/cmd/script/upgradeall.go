@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -33,6 +34,10 @@ func (u *upgrading) nothingToDo(answer) string {
 
 func (u *upgrading) check(ctx context.Context, c *change, _ *fleet.Machine, running answer) error {
 	c.src, c.language = sourceOf(running), scripting.NewestLanguage
+	if err := scripting.Vet(c.src, c.language); err != nil {
+		return &refusal{&core.Failure{Code: scripting.Refused, Message: "the script has errors in the " +
+			"new version of the language; push a version without them:\n" + err.Error()}}
+	}
 	u.warnOfSource(c, running["hash"])
 	return c.warnOfLosses(ctx)
 }

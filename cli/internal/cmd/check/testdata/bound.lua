@@ -1,2 +1,2 @@
 local m = state.map("m")
-return { name = "m", version = 1, commands = { prune = function(n) m:remove { to = n } end } }
+return { name = "bound", version = 1, commands = { clear = function() m:remove {} end } }

@@ -1,0 +1,3 @@
+return { name = "noted", version = 1, commands = {
+  pay = function() return nil, "no funds" end,
+} }
