@@ -145,6 +145,7 @@ type Config struct {
 	listen        []core.Addr // where each of Transports listens; from Listen
 	isDefaultBind bool        // Bind was empty
 	needsLogin    bool        // see checkExposure; set while the node runs
+	badScript     error       // see withFirstScript; likewise
 
 	problems *problems.List   // of Log, while the node runs
 	agent    *discovery.Agent // nil: the node runs without discovery
@@ -160,9 +161,9 @@ const (
 	maxClusterName    = 64      // in bytes
 )
 
-// Complete returns c with its defaults. It checks the fields, the names and options of the plugins,
-// and the script. It reads and writes no data directory. Errors: *ConfigError, and those of package
-// plugins and of the machine.
+// Complete returns c with its defaults. It checks the fields, and the names and options of the
+// plugins; see also CheckScript. It reads and writes no data directory. Errors: *ConfigError, and
+// those of package plugins and of the machine.
 func (c Config) Complete() (Config, error) {
 	c, err := c.complete()
 	if err == nil {

@@ -108,6 +108,7 @@ func (s *seeker) open() error {
 		Machine: c.Machine.Name, Addrs: c.peerAddresses(), API: c.clientsAt(), Zone: c.Zone,
 		NeedsLogin: c.needsLogin, IsLearner: c.Discovery.Learner, ReplaceAfter: c.Discovery.ReplaceAfter,
 		RemoveAfter: c.Development.RemoveAfter, ID: c.ID, Path: c.Dir, FS: c.fs(), Log: c.Log,
+		BadScript: c.badScript,
 	})
 	return err
 }

@@ -81,7 +81,9 @@ func (p *parts) newFounding() *founding {
 }
 
 // holdsBootstrap implements node.Config.HoldsBootstrap.
-func (p *parts) holdsBootstrap() bool { return p.founding != nil && !p.founding.isAllowed.Load() }
+func (p *parts) holdsBootstrap() bool {
+	return p.config.badScript != nil || p.founding != nil && !p.founding.isAllowed.Load()
+}
 
 // isEmpty reports whether the node has no log, and begins none.
 func (p *parts) isEmpty() bool {
@@ -139,6 +141,10 @@ func (f *founding) found(from *core.Credentials, tokenHash []byte) ([]core.Disco
 	members, err := f.awaitEmptyMembers(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if err := p.config.badScript; err != nil {
+		return nil, answer.Refusal(codeNotFormed, "node %d cannot install its script; mend it, and "+
+			"restart the node: %v", p.config.ID, err)
 	}
 	f.isAllowed.Store(true)
 	defer f.isAllowed.Store(false)

@@ -89,23 +89,6 @@ func checkMachine(c Config, recorded string, store core.Store, snapshots core.Sn
 	return err
 }
 
-// checkFirstScript refuses a local script with a schedule in an unknown zone, if this node may have
-// to install it. A node that joins or has run before gets its script and its zones from the log.
-func checkFirstScript(c Config, machine core.StateMachine) error {
-	lua, ok := machine.(*scripting.Machine)
-	if !ok || c.Join || c.Machine.Options["script"] == "" {
-		return nil
-	}
-	if _, err := nodedir.ReadIdentity(c.fs(), c.Dir); err == nil {
-		return nil
-	}
-	checked, err := scripting.NewEmpty(lua.Local(), scripting.Config{Readers: 1})
-	if err != nil {
-		return fmt.Errorf("machine %s: %w", c.Machine.Name, err)
-	}
-	return checked.Close()
-}
-
 // doubt is a reason to believe that data belong to another machine.
 type doubt string
 

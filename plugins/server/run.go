@@ -47,6 +47,10 @@ func run(ctx context.Context, c Config, started func(core.Host, string)) error {
 	if err := cmp.Or(checkPlugins(c), c.checkListeners()); err != nil {
 		return err
 	}
+	c = c.withFirstScript()
+	if err := c.judgeScript(c.mayFound() && len(c.Peers) == 0); err != nil {
+		return err
+	}
 	if c.needsLogin, err = c.checkExposure(); err != nil {
 		return err
 	}
@@ -123,8 +127,8 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Host, 
 	return advise(nodedir.Damaged(err, c.Dir), c.Dir)
 }
 
-// checkPlugins checks the names and options of the plugins, the certificates and the script, before
-// the node writes to the disk.
+// checkPlugins checks the names and options of the plugins, and the certificates, before the node
+// writes to the disk.
 func checkPlugins(c Config) error {
 	if err := c.APITLS.Validate(); err != nil {
 		return mismatch("APITLS", "TLS for clients: %w", err)
@@ -162,11 +166,11 @@ func checkPlugins(c Config) error {
 			return err
 		}
 	}
-	machine, err := c.openMachine()
+	machine, err := c.withoutScript().openMachine()
 	if err != nil {
 		return err
 	}
-	return closeAll(checkFirstScript(c, machine), machine)
+	return closeAll(nil, machine)
 }
 
 // env returns what plugins get from the node; the directory is that of the store.

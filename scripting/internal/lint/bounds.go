@@ -7,6 +7,7 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
 // This file names the calls that fail with lua.Rules.WrittenNils.
@@ -48,7 +49,7 @@ func (w *flow) checkStored(c *call, at claim, value ast.Expr) {
 	}
 }
 
-// checkBounds judges the options of a removal, and the prefix of any call.
+// checkBounds judges the options of a removal, and the values in the prefix of any call.
 func (w *flow) checkBounds(c *call) {
 	options, ok := c.in.soleValue(c.arg(c.builtin.OptionsAt)).(*ast.TableExpr)
 	if !ok {
@@ -57,7 +58,7 @@ func (w *flow) checkBounds(c *call) {
 	fails := c.builtin.ShortName() + " fails if "
 	isRemoval := c.name() == "map:remove" || c.name() == "map:remove_value"
 	for _, f := range options.Fields {
-		if name := textOf(f.Key); name == "prefix" || isRemoval && name != "" {
+		if name := textOf(f.Key); isRemoval && slices.Contains(lua.RangeOptions[:], name) {
 			w.checkNil(claim{c.in.tree, f.Value, "nil"}, f.Value, fails+name+" is nil",
 				"set the option only if there is a value")
 		}

@@ -31,7 +31,8 @@ return { name = "bounds", version = 1, commands = { all = function(text, list)
 
   m:remove { from = nil, to = 5 } -- want written-nil
   m:keys { by = "by", prefix = { 1, nil } } -- want written-nil
-  m:keys { by = "by", prefix = text and { text } or nil } -- want written-nil
+  m:remove { by = "by", prefix = text and { text } or nil } -- want written-nil
+  m:keys { by = "by", prefix = text and { text } or nil }
   m:keys { from = nil, after = text and text or nil }
   m:remove { to = tonumber(text) } -- tidelock: ignore nil-bound
 end } }

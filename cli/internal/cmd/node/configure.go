@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -158,8 +159,9 @@ func (o Options) checkNode(s *settings, warnsOfUnused bool) error {
 				"file", c.File, "error", c.Error)
 		}
 	}
-	if _, err = config.Complete(); err == nil {
-		err = config.CheckListeners()
+	complete, err := config.Complete()
+	if err == nil {
+		err = cmp.Or(complete.CheckScript(), config.CheckListeners())
 	}
 	return ExitError(err)
 }

@@ -167,7 +167,6 @@ func TestMissingFileIsNoUsageError(t *testing.T) {
 	}
 	const service = "[service.a]\nurl = https://127.0.0.1:7/\n"
 	for _, file := range []string{
-		"script = none.lua",
 		"[api.tls]\ncert = none\nkey = none",
 		"[transport.tls]\ncert = none\nkey = none\nca = none",
 		"[transport.tcp]\ntls.cert = none\ntls.key = none\ntls.ca = none",
@@ -190,6 +189,16 @@ func TestMissingFileIsNoUsageError(t *testing.T) {
 			if got != want || !strings.Contains(text, "no such file") {
 				t.Errorf("%s, with %q: got %d, want %d: %s", line, file, got, want, text)
 			}
+		}
+	}
+	for line, want := range map[string]exit.Code{
+		"--id 1 --data new":                 exit.Failed,
+		"config check --id 1 --data new":    exit.Usage,
+		"config check --id 1 --data " + dir: exit.OK,
+	} {
+		got, text := codeOf(line + " --script none.lua")
+		if got != want || !strings.Contains(text, "no such file") {
+			t.Errorf("%s, without its script: got %d, want %d: %s", line, got, want, text)
 		}
 	}
 	if got, text := codeOf("--id 1 --tick 1us --data " + dir); got != exit.Usage {

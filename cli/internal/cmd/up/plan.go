@@ -154,7 +154,17 @@ func (o options) planFor(c *cli.Context, last settings) (p plan, err error) {
 			Client: config.APIListen,
 		})
 	}
-	return p, errors.Join(checkDistinct(configs), p.addGateway(c))
+	return p, errors.Join(checkScript(configs), checkDistinct(configs), p.addGateway(c))
+}
+
+// checkScript refuses the script of a new cluster if that cannot found it.
+func checkScript(configs []server.Config) (err error) {
+	for _, c := range configs {
+		if err = c.CheckScript(); err == nil {
+			return nil
+		}
+	}
+	return node.ExitError(err)
 }
 
 // nodes returns the ids of the nodes: those that a file lists, or else 1 to --nodes. data is the

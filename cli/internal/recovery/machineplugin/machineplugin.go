@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -134,7 +135,10 @@ func (c Choice) open(plugin string, env plugins.Env) (Machine, error) {
 	}
 	var options map[string]string
 	if c.Options != nil {
-		options = c.Options(plugin)
+		options = maps.Clone(c.Options(plugin))
+	}
+	if plugin == defaults.Machine {
+		delete(options, "script") // the data have their own
 	}
 	inner, err := plugins.OpenMachine(plugin, env, options)
 	if err != nil {

@@ -36,6 +36,7 @@ type Config struct {
 	API     string    // its client address
 	Zone    string
 
+	BadScript    error         // why the node cannot found a cluster; nil: it can
 	NeedsLogin   bool          // see core.NodeStatus
 	IsLearner    bool          // the node is never promoted automatically
 	ReplaceAfter time.Duration // see roster.Config

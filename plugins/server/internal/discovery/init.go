@@ -281,6 +281,10 @@ func (a *Agent) answerFound(
 	if err == nil && (q.Process != a.process || founder.Process != a.process) {
 		err = fmt.Errorf("%w: the waiting nodes have changed; run init again", ErrNotReady)
 	}
+	if err == nil && a.config.BadScript != nil {
+		err = fmt.Errorf("%w: the node at %s cannot install its script; mend it, and restart the "+
+			"node: %v", ErrNotReady, a.config.Address, a.config.BadScript)
+	}
 	if err == nil {
 		err = a.found()
 	}
