@@ -118,7 +118,8 @@ return { name = "p", version = 1, commands = {
 }
 
 func TestDecodeDoesNotRoundALongNumber(t *testing.T) {
-	const long, exact = "1234567890123456.78", `["run","[0.30000000000000004,1.500000000000000000000]"]`
+	const long = "1234567890123456.78"
+	const exact = `["run","[0.30000000000000004,1.500000000000000000000]"]`
 	for statements, want := range map[string][2]string{
 		`return json.decode(doc)`:                     {"1234567890123456.8", "bad_arguments: "},
 		`return json.decode(doc, { big = "string" })`: {"1234567890123456.8", `"` + long + `"`},

@@ -19,8 +19,8 @@ type candidate struct {
 	isNamed bool // a tag gives its name
 }
 
-// addSent sets hasJSONTags and sent. Of fields with the same name, the least nested is sent, or else
-// the one that a tag names. If that leaves several, none is, as in package encoding/json.
+// addSent sets hasJSONTags and sent. Of fields with the same name, the least nested is sent, or
+// else the one that a tag names. If that leaves several, none is, as in package encoding/json.
 func (l *layout) addSent(t reflect.Type) {
 	if l.isArray || l.hasEncoder {
 		return
@@ -38,7 +38,7 @@ func (l *layout) addSent(t reflect.Type) {
 	}
 }
 
-// candidates lists the fields of a struct, which is outer or the whole, and of those that it embeds.
+// candidates lists the fields of a struct, which lies at outer, and of those that it embeds.
 func (l *layout) candidates(t reflect.Type, outer field) (all []candidate) {
 	for s := range t.Fields() {
 		inner, own, json := indirect(s.Type), tagOf(s), s.Tag.Get("json")
@@ -64,7 +64,8 @@ func (l *layout) candidates(t reflect.Type, outer field) (all []candidate) {
 		if marker, ok := t.FieldByName("_msgpack"); ok && tagOf(marker).HasOption("omitempty") {
 			f.omitsEmpty = true
 		}
-		if f.name = cmp.Or(name, s.Name); isEmbedded && !layoutOf(inner).hasEncoder {
+		f.name = cmp.Or(name, s.Name)
+		if isEmbedded && !layoutOf(inner).hasEncoder {
 			all = append(all, l.candidates(inner, f)...)
 		} else {
 			all = append(all, candidate{f, name != ""})

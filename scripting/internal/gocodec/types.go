@@ -59,13 +59,14 @@ type field struct {
 	index      []int
 	typ        reflect.Type
 	omitsEmpty bool
-	jsonName   string                   // empty: none
-	isOmitted  func(reflect.Value) bool // in layout.sent, by the json tag; nil: never
-	isSealed   bool                     // it is, or lies behind, an embedded pointer that is not exported
+	jsonName   string // empty: none
+	isSealed   bool   // it is, or lies behind, an embedded pointer that is not exported
 
 	// isHidden is set for an inlined field if its struct has a later one of that name, which the
 	// library fills instead. It stays in the layout, because arguments are checked against it.
 	isHidden bool
+
+	isOmitted func(reflect.Value) bool // in layout.sent, by the json tag; nil: never
 }
 
 // layoutsRegistry has the *layout of each reflect.Type that was asked for.

@@ -29,8 +29,8 @@ func (in *inspector) inspect(v reflect.Value, depth int) error {
 	case layoutOf(t).hasEncoder:
 		return nil
 	case t == numberType:
-		return refuse("a json.Number would become a string; convert it to a number, or to a string to keep " +
-			"all its digits")
+		return refuse("a json.Number would become a string; convert it to a number, or to a string " +
+			"to keep all its digits")
 	case depth > maxNesting:
 		return refuse("the value refers to itself, or nests deeper than %d", maxNesting)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // A decoded object remembers its members that are null, and encoding writes them again. Without
-// lua.Rules.WholeDocuments it does so only in a row of the collection that the object was read from.
+// lua.Rules.WholeDocuments it does so only in a row of the collection that the object came from.
 
 // nullState is the part of an interpreter for remembered nulls. Its numbers are from originOf.
 type nullState struct {

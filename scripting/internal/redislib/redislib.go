@@ -31,8 +31,8 @@ const (
 
 // Define defines the libraries in a VM. null is the value of cjson.null, and maxString the length
 // of the longest string that a function makes. An encoder writes what whole returns for a table. A
-// decoder calls onMalformed before it raises an error that contains problem, for data that it cannot
-// read.
+// decoder calls onMalformed before it raises an error that contains problem, for data that it
+// cannot read.
 func Define(
 	vm *lua.VM, null lua.Value, maxString int,
 	whole func(f *lua.Frame, t *lua.Table) *lua.Table,

@@ -94,7 +94,8 @@ func (x *exchange) fit(a *arguments, level core.ReadLevel) error {
 	if a.rounded != nil {
 		o := api.Options{Level: level, Timeout: x.options.Timeout}
 		language, err := x.machine.Language(x.counted(x.request.Context()), &o, jsonvalue.DigitsFrom)
-		if x.options.Timeout = o.Timeout; err != nil || language >= jsonvalue.DigitsFrom {
+		x.options.Timeout = o.Timeout
+		if err != nil || language >= jsonvalue.DigitsFrom {
 			return cmp.Or(err, a.rounded)
 		}
 	}

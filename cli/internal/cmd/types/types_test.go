@@ -97,24 +97,20 @@ return { name = "a", version = 1, commands = commands }`)
 	}
 }
 
-// TestOptionalFieldMayBeNullIfTheScriptKeepsNulls also needs the class in a file of any name.
-func TestOptionalFieldMayBeNullIfTheScriptKeepsNulls(t *testing.T) {
-	for copied, want := range map[string][2]string{
-		"":                {"city?: string;", "city: str\n"},
-		"json.keep_nulls": {"city?: string | null;", "city: Optional[str]\n"},
-	} {
-		path := filepath.Join(t.TempDir(), "main.lua")
-		writeFile(t, path, `---@class Trip
+// TestOptionalFieldMayBeNull also needs the class in a file of any name.
+func TestOptionalFieldMayBeNull(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "main.lua")
+	writeFile(t, path, `---@class Trip
 ---@field city? string
 local commands = {}
 ---@return Trip
-function commands.f(v) return `+copied+`(v) end
+function commands.f(v) return v end
 return { name = "trips", version = 1, commands = commands }`)
-		for i, flag := range []string{"--typescript", "--python"} {
-			_, out, messages := runTypes(path, flag)
-			if !strings.Contains(out, want[i]) {
-				t.Errorf("got\n%s%s\nwant %s", messages, out, want[i])
-			}
+	for flag, want := range map[string]string{
+		"--typescript": "city?: string | null;", "--python": "city: Optional[str]\n",
+	} {
+		if _, out, messages := runTypes(path, flag); !strings.Contains(out, want) {
+			t.Errorf("got\n%s%s\nwant %s", messages, out, want)
 		}
 	}
 }

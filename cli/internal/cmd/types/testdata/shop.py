@@ -23,7 +23,7 @@ class _Order(TypedDict):
 class Order(_Order, total=False):
     """What a customer has ordered."""
     #: for the packer
-    note: str
+    note: Optional[str]
 
 
 Status = Literal["open", "paid"]

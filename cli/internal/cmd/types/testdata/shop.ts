@@ -15,7 +15,7 @@ export interface Order {
   lines: Line[];
   labels: { [key: string]: string };
   /** for the packer */
-  note?: string;
+  note?: string | null;
 }
 
 export type Status = "open" | "paid";
