@@ -25,6 +25,7 @@ const (
 	recorded9  = "testdata/language9/"
 	recorded10 = "testdata/language10/"
 	recorded11 = "testdata/language11/"
+	recorded12 = "testdata/language12/"
 )
 
 // ranCall is a line that tidelock run prints.
@@ -114,6 +115,8 @@ func TestVersion10RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded
 
 func TestVersion11RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded11, 11) }
 
+func TestVersion12RepeatsTheRecordedLog(t *testing.T) { wantRecorded(t, recorded12, 12) }
+
 func wantRecorded(t *testing.T, dir string, version uint32) {
 	got, want := runRecorded(t, dir, version, ""), recordedLines(t, dir+"results.jsonl")
 	if !slices.Equal(got, want) {
@@ -142,11 +145,14 @@ func TestVersion7CorrectsTheRecordedLog(t *testing.T) {
 	}
 }
 
-// switchesOfPushes show only in a log with a push, over days, before a command is proposed, or
-// with a service, a route or zone rules. Their tests run both versions of the language.
+// switchesOfPushes show only in a log with a push, over days, before a command is proposed, in
+// a script that one version refuses, or with a query, a service, a route or zone rules. Their tests
+// run both versions of the language.
 var switchesOfPushes = []string{
 	"ConvertsOnce", "EmptyInnerMaps", "ChecksHidden", "EveryRun", "ChecksInvariant", "RefusesNaN",
 	"TrailingSlash", "HeaderDigests", "ZoneRules", "Deadlines", "ConvertsApart", "AnyFirstScript",
+	"GuardedQueries", "ExplicitRoutes", "RetriedDeliveries", "StrictEscapes", "DottedModules",
+	"EnforcedTypes", // runRecorded binds no types after a flip
 }
 
 // TestRecordedLogDependsOnEverySwitch fails for a new switch until a case of switches.lua shows it,
@@ -159,6 +165,7 @@ func TestRecordedLogDependsOnEverySwitch(t *testing.T) {
 	}
 	dirs := map[uint32]string{
 		Language: recorded6, 7: recorded7, 8: recorded8, 9: recorded9, 10: recorded10, 11: recorded11,
+		12: recorded12,
 	}
 	for old := uint32(Language); old < NewestLanguage; old++ {
 		before, after := reflect.ValueOf(lua.RulesOf(old)), reflect.ValueOf(lua.RulesOf(old+1))

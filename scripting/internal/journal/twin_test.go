@@ -241,7 +241,11 @@ func TestWritesThatChangeNothingTouchTheirRows(t *testing.T) {
 		{"items", "a", "delete", "missing"}, {"notes", "a", "nil", "missing"},
 		{"plain", "", "set", "a"}, {"items", "a", "set", "a"},
 	} {
-		f := follow(t, scripting.NewestLanguage)
+		language := uint32(scripting.NewestLanguage)
+		if c.verb == "nil" {
+			language = 12 // the last in which nil deletes
+		}
+		f := follow(t, language)
 		f.apply(f.encode("one", c.collection, "a", "set", "a", "", 1))
 		f.apply(f.encode("one", c.collection, "a", c.verb, c.key, "", 1))
 		row := journal.Row{Collection: c.collection, Owner: keyOf(c.owner), Key: keyOf(c.key)}

@@ -83,7 +83,8 @@ func TestSignaturesAgreeWithTheDefinitions(t *testing.T) {
 		t.Errorf("compared only %d functions", compared)
 	}
 	for function, class := range map[string]string{
-		"state.map": "MapOptions", "range": "Rows", "request": "ServiceRequest", "cjson.encode": "CJSON",
+		"state.map": "MapOptions", "remove": "Rows", "request": "ServiceRequest",
+		"cjson.encode": "CJSON",
 	} {
 		_, block, _ := strings.Cut(string(text), "---@class tidelock."+class+"\n")
 		block, _, _ = strings.Cut(block, "\n\n")

@@ -31,7 +31,15 @@ var switchTests = map[string]struct {
 	"Deadlines":       {early: "TestRequestSaysWhereWithinBelongs"},
 	"ConvertsApart":   {early: "TestConversionCostsItsReadersNothing"},
 	"AnyFirstScript":  {early: "TestFirstScriptNeedsLanguage10"},
-	"KeptNulls":       {late: "TestRewrittenRowKeepsItsNulls"},
+	"GuardedQueries":  {early: "TestAllowGuardsQueries"},
+	"EnforcedTypes":   {early: "TestDeclaredRowsAreEnforcedFromVersion13"},
+	"ExplicitRoutes":  {early: "TestRouteSaysThatItIsPublicAndHowItGetsCookies"},
+	"RetriedDeliveries": {
+		"TestDeliveryCountsWithAnyStatusInVersion12", "TestDeliveryCountsOnlyWithAStatusBelow300",
+	},
+	"StrictEscapes": {early: "TestEscapesThatGiveOtherBytesAreRefused"},
+	"DottedModules": {early: "TestModulesOfOtherAuthorsLoad"},
+	"KeptNulls":     {late: "TestRewrittenRowKeepsItsNulls"},
 }
 
 // flipped returns two mutants for each switch of lua.Rules: on one version too early, and off in
