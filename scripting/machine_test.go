@@ -12,7 +12,8 @@ const exportedMethods = `
 ActionOf Admit AdmitAt AdmitBesideEarlier AllowSameVersion Apply ApplyAs ApplyWithClaims
 AwaitsRoom Close Collections Commands Compact Describe Digest Digests Discard Draws Each
 EventBytes Executing ExpectedGrowth Functions GrowingConversion HasPublicCommands HasRoutes
-Invariant IsFreeing IsLocal IsLocalOutdated IsLongQuery IsPublic IsStore IsWorking LargeReplies
+Invariant IsFreeing IsLocal IsLocalOutdated IsLongQuery IsPublic IsStore IsVetting IsWorking
+LargeReplies
 LastExpiry LastTime Libraries Local LocalIn MemoryUse Meter Name NeedsCompaction NextDue
 NextExpiry NextTimer NextUnscheduled Observe OnDroppedCall OnEvents OnFailedTimer OnLostKeys
 OnOutbox OnOwnCall OnTimeout OnTimer Outbox Parameters PartsOf Place Previous Profile Queries

@@ -1,15 +1,12 @@
 package scripting
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
-	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
-	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
-	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 const (
@@ -23,8 +20,16 @@ const (
 // data, in a script that loads. A node refuses to push such a script, and to create a machine or a
 // cluster with it. New and Apply do not, because a later release may find more of them. The error
 // wraps a *ScriptError, and ends with the comment that exempts a line.
-func Vet(src Source, language uint32) error {
-	if language < vettedLanguage {
+func Vet(src Source, language uint32) (err error) {
+	defer func() { // the script of a client must not stop a node
+		if cause := recover(); cause != nil {
+			err = &ScriptError{File: src.Name, Message: fmt.Sprint("the checker has failed: ", cause)}
+		}
+	}()
+	isBuiltIn := func(b builtIn) bool {
+		return src.Name == b.name+".lua" && bytes.Equal(src.Text, b.newest().Text)
+	}
+	if language < vettedLanguage || slices.ContainsFunc(builtIns(), isBuiltIn) {
 		return nil
 	}
 	var mistakes []*ScriptError
@@ -60,36 +65,4 @@ func Notes(src Source, language uint32) (notes []Finding) {
 		}
 	}
 	return notes
-}
-
-// admitScript refuses a push or an upgrade, their plans, and the builds for a push, if Vet refuses
-// the script. It admits a rollback and @install, which also copies an installed script.
-func admitScript(running *installed.Script, command []byte) (f *core.Failure) {
-	name, a, ok := requests.OpenReserved(command)
-	if !ok {
-		return nil
-	}
-	src, language := Source{Name: running.Name + ".lua", Text: running.Text}, uint32(0)
-	switch {
-	case name == names.Push && !requests.BringsEarlier(name, *a):
-		src, language = requests.ReadTarget(a)
-	case name == names.Prepare:
-		src, _, language = a.File(), a.Hash(), requests.ReadPreparedLanguage(a)
-	case name == names.Upgrade:
-		language, _ = requests.Planned(name, a.Whole())
-	default:
-		return nil
-	}
-	if !a.IsValid() || len(src.Text) == 0 || name == names.Upgrade && language <= running.Language {
-		return nil
-	}
-	defer func() { // the text of a client must not stop the leader
-		if cause := recover(); cause != nil {
-			f = script.Failed(Refused, fmt.Sprint("the checker has failed on the script: ", cause)).Failure
-		}
-	}()
-	if err := Vet(src, max(language, running.Language)); err != nil {
-		return script.Failed(Refused, err.Error()).Failure
-	}
-	return nil
 }

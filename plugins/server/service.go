@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/relay"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/requests"
+	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -163,10 +164,14 @@ func (p *parts) judge(q engine.Proposal) engine.Verdict {
 		}
 	}
 	q.Kind, q.Data = kind, data
+	call, _ := replicas.CommandIn(q.Kind, q.Data)
+	if lua, ok := r.Contract().Admitter.(*scripting.Machine); ok && lua.IsVetting(call) {
+		return engine.Verdict{IsBusy: true}
+	}
 	if f := r.Admit(q.Level, q.Kind, q.Data); f != nil {
 		return engine.VerdictOf(f)
 	}
-	if call, _ := replicas.CommandIn(q.Kind, q.Data); len(call) > 0 && p.enabler.Delays(&q, call) {
+	if len(call) > 0 && p.enabler.Delays(&q, call) {
 		return engine.Verdict{IsBusy: true}
 	}
 	return p.admitSpace(&q, r, entry)

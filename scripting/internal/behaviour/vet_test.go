@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 
 	. "github.com/tidelock-raft/tidelock/scripting"
 )
@@ -124,6 +125,25 @@ func TestLeaderRefusesAMistakeThatApplyAccepts(t *testing.T) {
 	check(false, "builds of a rollback")(EncodePrepareIn(Source{}, from, 13))
 	check(false, "history")(EncodeHistory(earlier, from))
 	check(false, "plan of a rollback")(EncodeRollbackPlan([]Earlier{earlier}, false))
+}
+
+func TestLargeScriptIsVettedBesideTheLeader(t *testing.T) {
+	w := newWarned(t, 13, string(vetted(1, "").Text))
+	small := vetted(2, "m:remove {}")
+	large := vetted(2, "m:remove {} --"+t.TempDir()+strings.Repeat("-", 1<<16)+"\n")
+	synctest.Test(t, func(t *testing.T) {
+		push, _ := EncodePush(small, scriptOf(w).Hash)
+		if w.IsVetting(push) {
+			t.Error("a small script has to wait")
+		}
+		if push, _ = EncodePush(large, scriptOf(w).Hash); !w.IsVetting(push) {
+			t.Error("a large script does not wait")
+		}
+		synctest.Wait()
+		if w.IsVetting(push) || w.Admit(push) == nil {
+			t.Error("the verdict is missing")
+		}
+	})
 }
 
 func TestReturnThatNowFailsIsNoted(t *testing.T) {

@@ -35,7 +35,6 @@ var Severities = map[string]Severity{
 
 	"caught-error":      Advice,
 	"day-or-weekday":    Advice,
-	"dropped-nulls":     Advice,
 	"empty-index":       Advice,
 	"hidden-rows":       Advice,
 	"key-type":          Advice,
@@ -73,13 +72,14 @@ var Severities = map[string]Severity{
 	"failing-return": Note,
 	"guarded-query":  Note,
 
+	"dropped-nulls":   Deleted,
 	"kept-delivery":   Deleted,
 	"logged-cookie":   Deleted,
 	"nil-bound":       Deleted,
 	"open-route":      Deleted,
 	"optional-bound":  Deleted,
-	"unchecked-types": Deleted,
 	"public-random":   Deleted,
+	"unchecked-types": Deleted,
 }
 
 // SeverityOf returns the severity of a warning.
