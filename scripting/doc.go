@@ -39,7 +39,7 @@
 //	internal/journal    the writes of a command as changes of rows
 //	internal/undo       the command that gives rows their earlier values
 //	internal/tap        what package replay has of a machine
-//	internal/lint       warnings about a script, and about a push
+//	internal/lint       mistakes in a script, and in a push
 //
 // Frozen packages must not change: replicas that apply a log of that version must get the results
 // that other replicas got, errors and exceeded limits included.

@@ -83,12 +83,13 @@ func TestScriptsOfTheManualHaveNoWrongName(t *testing.T) {
 		}
 		for _, found := range regexp.MustCompile("(?s)```lua\n(.*?)```").FindAllSubmatch(text, -1) {
 			findings := Check(Source{Name: "manual.lua", Text: found[1]})
-			if slices.ContainsFunc(findings, func(f Finding) bool { return !f.Warning }) {
+			if slices.ContainsFunc(findings, func(f Finding) bool { return f.Name() == "" }) {
 				continue
 			}
 			checked++
 			for _, f := range findings {
-				if slices.Contains(names, f.Name()) && !strings.Contains(string(text), f.Message) {
+				isMistake := !f.Warning || slices.Contains(names, f.Name())
+				if isMistake && !strings.Contains(string(text), f.Message) {
 					t.Errorf("%s: %v", page, f)
 				}
 			}
