@@ -34,7 +34,8 @@ func EncodeInstallIn(src Source, language uint32) ([]byte, error) {
 }
 
 // EncodePush makes the command that lets a script take over from the one with this hash. It keeps
-// the language version of the running script.
+// the language version of the running script. It has no Seed, which the first script that draws
+// random numbers needs; see EncodePushIn.
 func EncodePush(src Source, from [sha256.Size]byte) ([]byte, error) {
 	return EncodePushIn(src, from, OldestLanguage)
 }

@@ -205,7 +205,9 @@ type Rules struct {
 	// compute them from the position and time of the entry.
 	SecretRandom bool
 
-	// DottedModules lets require read a dot as the end of a folder. Otherwise such a name is an error.
+	// DottedModules lets require read a dot as the end of a folder, and take capitals, "-", init.lua
+	// and the libraries of Lua. It leaves a module's assignments to frozen variables to the checker.
+	// Otherwise these are errors.
 	DottedModules bool
 
 	// CallableMetamethods lets a metamethod be a table with __call. Otherwise it must be a function.

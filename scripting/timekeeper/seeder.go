@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	// seedPeriod is the longest time for which a leader keeps one key of state.random.
+	// seedPeriod is the longest time for which a leader keeps one key of random numbers.
 	seedPeriod = time.Hour
 	// termPeriod is the time between two checks of whether the node leads in a new term.
 	termPeriod = 250 * time.Millisecond
 )
 
-// drawer is a machine whose script may use state.random.
+// drawer is a machine whose script may draw random numbers.
 type drawer interface{ Draws() bool }
 
 var _ drawer = (*scripting.Machine)(nil)

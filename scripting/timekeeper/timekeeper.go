@@ -7,7 +7,7 @@
 // Without a timer, a Keeper sleeps until the machine has one. A machine with rows to free reports a
 // timer that stays due; the pause after each command leaves time for the commands of clients.
 //
-// The leader's Keeper also proposes the seeds of a script that uses state.random, and resumes the
+// The leader's Keeper also proposes the seeds of a script that draws numbers, and resumes the
 // timers and answers that wait for room. It asks for no step of a conversion for which the disks
 // have no room.
 package timekeeper

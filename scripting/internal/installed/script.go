@@ -71,7 +71,7 @@ type Script struct {
 	Text     []byte
 	Services []string
 	Routes   *names.RouteTable // nil: none
-	Draws    bool              // it uses state.random
+	Draws    bool              // see script.Script.Draws
 	Links    *Links            // nil: it has only built-in libraries
 	Previous []Past            // versions that a rollback can return to, newest first
 	Label    string            // the Identity as text

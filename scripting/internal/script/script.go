@@ -36,7 +36,7 @@ type Script struct {
 	Owned             []int                // collections of owned rows, and of their owners' ids
 	Commands, Queries map[string]Signature // nil: no script is loaded
 	Services          []string             // outside services
-	Draws             bool                 // it uses state.random
+	Draws             bool                 // it needs the key in RandomName
 	HasAllow          bool                 // it has the function allow
 	Libraries         []core.LibraryStatus // all that it has loaded, without their hashes
 	Schedules         []effects.Schedule   // by name

@@ -39,7 +39,7 @@ var reservedWords = map[string]func(a arguments) string{
 	cancelName:        fixed("cancellation of the indexes that were being built"),
 
 	reserved.Accept:    fixed("end of the checks of data that a rollback has left migrated"),
-	reserved.Seed:      fixed("new secret for state.random"),
+	reserved.Seed:      fixed("new secret for random numbers"),
 	reserved.TimeZones: func(a arguments) string { return "update of time zones to " + a.text(0) },
 	reserved.Announce:  fixed("count of the subscribers of a server"),
 	reserved.Withdraw:  fixed("withdrawal of a command by its client"),

@@ -87,7 +87,7 @@ func TestLongListsOfCallsAreCut(t *testing.T) {
 		calls = append(calls, encoded(fmt.Sprint("f", i/2)))
 	}
 	const want = "(batch of 103 calls) wide 1 1 1 1 1 1 1 1 … (12 more arguments); junk; " +
-		"(new secret for state.random); and 100 more of f0, f1, f2, f3, f4, …"
+		"(new secret for random numbers); and 100 more of f0, f1, f2, f3, f4, …"
 	if got := wordsOf(batchOf(false, calls...)); got != want {
 		t.Errorf("got %s\nwant %s", got, want)
 	}
