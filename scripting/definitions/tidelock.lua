@@ -454,8 +454,7 @@ function ctx.time() end
 ---@return integer
 function ctx.now() end
 
---- Returns a random integer from 1 to `n`, or from `n` to `most`. Works in queries too. The results
---- are public; draw secrets from `state.random`.
+--- Returns a random integer from 1 to `n`, or from `n` to `most`. Works in queries too.
 ---@param n integer
 ---@param most? integer
 ---@return integer
