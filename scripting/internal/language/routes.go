@@ -60,7 +60,8 @@ func (d *definition) checkExplicit(r *reserved.RouteSpec, o *routeOptions) {
 		d.problems = append(d.problems,
 			&bundle.ScriptError{File: file, Line: line, Message: fmt.Sprintf(format, r.Pattern)})
 	}
-	if hasAllow := !d.result.Table().Field("allow").IsNil(); hasAllow && r.Webhook == "" && !o.isPublic {
+	hasAllow := !d.result.Table().Field("allow").IsNil()
+	if hasAllow && r.Webhook == "" && !o.isPublic {
 		refuse("allow does not guard routes, so anybody can run %s; say so with " +
 			"{ public = true, run = ... }")
 	}
@@ -76,7 +77,8 @@ func (d *definition) placeOfRoute(pattern string, run lua.Value) (file string, l
 	files, _ := bundle.Unbundle(d.s.suspicions.text) // it was compiled
 	double, single := `"`+pattern+`"]`, `'`+pattern+`']`
 	for i, f := range files {
-		if file = f.Module + ".lua"; i == 0 {
+		file = f.Module + ".lua"
+		if i == 0 {
 			file, _ = d.p.End()
 		}
 		for n, text := range strings.Split(script.Text(f.Text), "\n") {
@@ -90,7 +92,9 @@ func (d *definition) placeOfRoute(pattern string, run lua.Value) (file string, l
 }
 
 // readRoute reads one field of routes.
-func readRoute(k, v lua.Value, rules *lua.Rules) (r *reserved.RouteSpec, o routeOptions, err error) {
+func readRoute(
+	k, v lua.Value, rules *lua.Rules,
+) (r *reserved.RouteSpec, o routeOptions, err error) {
 	if !k.IsString() {
 		return nil, o, errors.New(`the key must be a pattern like "GET /items/{id}"`)
 	}
@@ -104,7 +108,8 @@ func readRoute(k, v lua.Value, rules *lua.Rules) (r *reserved.RouteSpec, o route
 		return nil, o, fmt.Errorf("got %s, want a function of the script, alone or as in %s",
 			kindOf(o.run), routeForm)
 	}
-	if pattern := strings.Clone(k.Text()); rules.HeaderDigests {
+	pattern := strings.Clone(k.Text())
+	if rules.HeaderDigests {
 		r, err = reserved.NewDigestRouteSpec(pattern, o.webhook, o.headers, o.digest)
 	} else {
 		r, err = reserved.NewRouteSpec(pattern, o.webhook, o.headers)
