@@ -38,6 +38,9 @@ func (u *upgrading) check(ctx context.Context, c *change, _ *fleet.Machine, runn
 		return &refusal{&core.Failure{Code: scripting.Refused, Message: "the script has errors in the " +
 			"new version of the language; push a version without them:\n" + err.Error()}}
 	}
+	if err := c.checkUpgradedRows(ctx); err != nil {
+		return err
+	}
 	u.warnOfSource(c, running["hash"])
 	return c.warnOfLosses(ctx)
 }
