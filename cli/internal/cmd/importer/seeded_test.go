@@ -58,12 +58,12 @@ type generated struct {
 	reader   *client.Client
 }
 
-// eachSample calls check for the files of two scripts.
+// eachSample calls check for the files of a script that checks types, and of one that does not.
 func eachSample(t *testing.T, check func(g *generated, s sample) (kind string)) map[string]int {
 	counts := map[string]int{}
-	for i := range 2 {
+	for i, head := range []string{"-- tidelock: unchecked arguments\n", ""} {
 		g := &generated{random: rand.New(rand.NewPCG(*seed, uint64(i)))}
-		g.cluster = start(t, write(t, "generated.lua", g.script()))
+		g.cluster = start(t, write(t, "generated.lua", head+g.script()))
 		var err error
 		if g.reader, err = client.New(client.Config{
 			Endpoints: strings.Split(g.Endpoints(), ","), Timeout: time.Minute,
@@ -86,7 +86,7 @@ func pick[T any](r *rand.Rand, list ...T) T { return list[r.IntN(len(list))] }
 func (g *generated) script() string {
 	text := `local calls, commands = state.map("calls"), {}
 		commands.take = json.with_nulls(function()
-			local rows = calls:range() calls:remove {} return rows end)` + "\n"
+			local rows = calls:range() calls:remove { all = true } return rows end)` + "\n"
 	for i := range commandCount {
 		s := sample{command: fmt.Sprint("c", i), parameters: []string{pick(g.random, "id", "key")}}
 		fields := []string{}

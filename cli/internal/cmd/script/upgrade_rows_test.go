@@ -14,5 +14,5 @@ func TestUpgradeIsRefusedIfRowsLackATypeThatItWouldEnforce(t *testing.T) {
 	if got.Code != exit.Refused {
 		t.Errorf("got %+v", got)
 	}
-	wantText(t, got.Err, "must be string, got 1; push a version that corrects them", 1)
+	wantText(t, got.Out+got.Err, "must be string, got 1; push a version that corrects them", 1)
 }

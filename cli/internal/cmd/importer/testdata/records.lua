@@ -1,4 +1,5 @@
 -- Commands without annotations that store their arguments in the usual ways.
+-- tidelock: unchecked arguments
 local rows = state.map("rows")
 
 return {
