@@ -106,11 +106,10 @@ var (
 	mapOptions = []string{
 		"order", "expires", "changes", "scan", "of", "indexes", "keep_expiry", "checked",
 	}
-	orderOptions = []string{"by", "reverse", "prefix"}
-	rangeOptions = []string{
-		"by", "from", "to", "open", "skip", "limit", "reverse", "prefix", "after", "through",
+	orderOptions  = []string{"by", "reverse", "prefix"}
+	removeOptions = []string{
+		"by", "from", "to", "open", "skip", "limit", "reverse", "prefix", "after", "through", "all",
 	}
-	removeOptions  = append(slices.Clone(rangeOptions), "all")
 	removalOptions = []string{"reverse", "limit", "width"}
 	requestOptions = []string{
 		"method", "path", "query", "headers", "json", "form", "body", "trailing_slash", "within",
@@ -129,9 +128,7 @@ var optionValues = map[string][]string{
 // optionsOf returns the options of a function or, without its class, of a method. The interpreter
 // accepts no others, and messages list them in this order.
 func optionsOf(function string, r *lua.Rules) []string {
-	if function == "remove" && r.WrittenNils {
-		return removeOptions
-	}
+	rangeOptions := without(removeOptions, 1, function == "remove" && r.WrittenNils)
 	switch function {
 	case "range", "keys", "page", "count", "remove":
 		return without(without(rangeOptions, 1, r.Additions8), 2, r.Additions)

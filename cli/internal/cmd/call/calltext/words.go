@@ -43,6 +43,9 @@ func FromWords(list []string, d core.Description, otherNames ...string) (connect
 	}
 	f, _ := d.Find(list[0], isQuery)
 	args, err := connect.Literals(quoteStrings(d, f, list[1:]))
+	if err == nil {
+		err = checkDigits(list[1:], args)
+	}
 	if isQuery {
 		return connect.Query(list[0], args...), err
 	}
@@ -56,8 +59,14 @@ func Try(
 	c connect.Call, list []string, describe func() (core.Description, error),
 	do func(connect.Call) error,
 ) (err error) {
+	send := func() error {
+		if err := checkDigits(list, c.Args); err != nil {
+			return err
+		}
+		return do(c)
+	}
 	if c.Args, err = connect.Literals(list); err == nil {
-		err = do(c)
+		err = send()
 	} else if !jsonvalue.IsRounded(err) {
 		return err // such as invalid base64, which was not meant as text
 	}
@@ -73,7 +82,7 @@ func Try(
 	if c.Args, err = connect.Literals(typed); err != nil {
 		return err
 	}
-	return do(c)
+	return send()
 }
 
 // isRefused reports whether an error is about the arguments of a call.
