@@ -25,14 +25,17 @@ func Requires(text []byte) []string {
 	return file.requires
 }
 
-// ModulesOf returns the modules that a name of require may stand for with Rules.DottedModules: "a/b"
-// and else "a/b/init" for "a.b". It returns nil if no module can have the name.
+// ModulesOf returns the modules that a name of require may stand for with Rules.DottedModules:
+// "a/b" and else "a/b/init" for "a.b". It returns nil if no module can have the name.
 func ModulesOf(name string) []string {
 	path := strings.ReplaceAll(name, ".", "/")
-	if !IsModule(path) {
-		return nil
+	switch {
+	case IsModule(path + "/init"):
+		return []string{path, path + "/init"}
+	case IsModule(path):
+		return []string{path}
 	}
-	return slices.DeleteFunc([]string{path, path + "/init"}, func(s string) bool { return !IsModule(s) })
+	return nil
 }
 
 // IsModule reports whether File.Module may be a path with Rules.DottedModules.

@@ -1,7 +1,6 @@
 package behaviour
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,8 +9,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 )
 
-// outcomeWith installs a script with a head, a command that returns an expression, and further files.
-// It returns the refusal, or the outcome of the command.
+// outcomeWith installs a script with a head, a command that returns an expression, and further
+// files. It returns the refusal, or the outcome of the command.
 func outcomeWith(t *testing.T, language uint32, head, expression string, files ...string) string {
 	t.Helper()
 	main := head + "\nreturn { name = 'm', version = 1, commands = { c = function() return " +
@@ -64,7 +63,8 @@ func TestModulesOfOtherAuthorsLoad(t *testing.T) {
 			"a/Two-Words.lua", "return ...", "a/loop.lua", "require 'a.loop'",
 			"alias.lua", "local type, require = type, require return require 'a/b'",
 			"broken.lua", "require 'a/b'\nreturn }",
-			"counter.lua", "local n = 0\nreturn { get = function() return n end, add = function() n = 1 end }")
+			"counter.lua", "local n = 0\n"+
+				"return { get = function() return n end, add = function() n = 1 end }")
 	}
 }
 
@@ -90,14 +90,15 @@ func TestModuleBeyondTheLimitIsNotSaidToBeMissing(t *testing.T) {
 
 func TestVersion5RefusesABundleWithCapitals(t *testing.T) {
 	text := bundle.Bundle([]bundle.File{{Text: Default().Text}, {Module: "List"}})
-	if _, err := New(Source{Name: "m.lua", Text: bytes.Clone(text)}, Config{Language: 5}); err == nil ||
-		!strings.Contains(err.Error(), "the bundle has no business with 'List'") {
+	_, err := New(Source{Name: "m.lua", Text: text}, Config{Language: 5})
+	if err == nil || !strings.Contains(err.Error(), "the bundle has no business with 'List'") {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestMetamethodMayBeACallableTable(t *testing.T) {
-	const head = `local f = setmetatable({}, { __call = function(_, ...) return "n" .. select("#", ...) end })
+	const head = `local f = setmetatable({},
+		  { __call = function(_, ...) return "n" .. select("#", ...) end })
 		local loop = {} setmetatable(loop, { __call = loop })
 		local meta = { __add = f, __unm = f, __eq = f, __lt = f, __tostring = f, __call = f, __concat = f,
 		  __index = f, __mul = loop, __sub = {} }

@@ -55,7 +55,7 @@ func TestEveryWayToRandomNumbersFollowsTheSeed(t *testing.T) {
 	}
 }
 
-// TestRandomNumbersAreTheDocumentedHash computes numbers from their definition, which never changes.
+// TestRandomNumbersAreTheDocumentedHash follows their definition, which never changes.
 func TestRandomNumbersAreTheDocumentedHash(t *testing.T) {
 	const five = "{ ctx.random(2^20), ctx.random(2^20), ctx.random(2^20), ctx.random(2^20), " +
 		"ctx.random(2^20) }"
@@ -95,7 +95,8 @@ func TestDrawsOfOneKindDoNotMoveAnother(t *testing.T) {
 
 func TestScriptThatDoesNotDrawHasNoKey(t *testing.T) {
 	src := dice(1, "-- math.random", "math.floor(ctx.time())")
-	if a, b := seededIn(t, src, 13, 1), seededIn(t, src, 13, 2); a.Draws() || a.Digest() != b.Digest() {
+	a, b := seededIn(t, src, 13, 1), seededIn(t, src, 13, 2)
+	if a.Draws() || a.Digest() != b.Digest() {
 		t.Errorf("Draws is %t; the digests are %x and %x", a.Draws(), a.Digest(), b.Digest())
 	}
 	if installedIn(t, NewestKV(), 13).Draws() {
