@@ -70,7 +70,7 @@ func admitScript(running *installed.Script, command []byte) *core.Failure {
 }
 
 // verdictOn returns the verdict on a push or an upgrade, on their plans, and on the builds for a
-// push. It returns nil for other commands, such as a rollback, or @install, which also makes copies.
+// push. It is nil for other commands, such as a rollback, or @install, which also makes copies.
 func verdictOn(running *installed.Script, command []byte) *verdict {
 	name, a, ok := requests.OpenReserved(command)
 	var src Source

@@ -19,7 +19,7 @@ import (
 //
 //	alone, without data  it does not start
 //	asked by Init        it refuses
-//	with peers           it does not campaign with an empty log, and stops unless one of them has data
+//	with peers           it does not campaign with an empty log, and stops unless a peer has data
 //	as a leader          it stops if the log has no script
 
 // CheckScript returns why the script of a complete configuration cannot found a cluster. It only

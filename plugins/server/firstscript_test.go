@@ -18,7 +18,8 @@ func badScripts(t *testing.T) map[string]Plugin {
 		"no such file": "", "s.lua:2": "(", "entry-as-key": "m:set(ctx.index(), v)",
 	} {
 		file := filepath.Join(dir, cause[:2], "s.lua")
-		if must(0, os.Mkdir(filepath.Dir(file), 0o700)); body != "" {
+		must(0, os.Mkdir(filepath.Dir(file), 0o700))
+		if body != "" {
 			write(t, file, "local m = state.map('m')\n"+
 				"return { name = 's', version = 1, commands = { f = function(v) "+body+" end } }")
 		}

@@ -104,7 +104,7 @@ return { name = "x", version = 1, commands = {
 	}
 }
 
-func TestCheckWarnsOfRepeatedKeys(t *testing.T) {
+func TestCheckRefusesRepeatedKeys(t *testing.T) {
 	found := Check(Source{Name: "x.lua", Text: []byte(`return { name = "x", version = 1, commands = {
   f = function() return { f = 1 } end,
   ["f"] = function() end,
@@ -114,7 +114,8 @@ func TestCheckWarnsOfRepeatedKeys(t *testing.T) {
 	for _, f := range found {
 		got = append(got, fmt.Sprintf("%d %t %.21s", f.Line, f.Warning, f.Message))
 	}
-	if want := "[3 true the table has the key 4 true the table has the key]"; fmt.Sprint(got) != want {
+	want := "[3 false the table has the key 4 false the table has the key]"
+	if fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
 	}
 }

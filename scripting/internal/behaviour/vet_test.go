@@ -115,7 +115,8 @@ func TestLeaderRefusesAMistakeThatApplyAccepts(t *testing.T) {
 	check(false, "copy")(EncodeInstallIn(next, 13))
 
 	w.apply(EncodePushIn(next, from, 13))
-	if from = scriptOf(w).Hash; scriptOf(w).Language != 13 {
+	from = scriptOf(w).Hash
+	if scriptOf(w).Language != 13 {
 		t.Fatal("Apply has refused the push")
 	}
 	earlier := Earlier{Source: vetted(1, lost), Language: 13}
@@ -136,7 +137,8 @@ func TestLargeScriptIsVettedBesideTheLeader(t *testing.T) {
 		if w.IsVetting(push) {
 			t.Error("a small script has to wait")
 		}
-		if push, _ = EncodePush(large, scriptOf(w).Hash); !w.IsVetting(push) {
+		push, _ = EncodePush(large, scriptOf(w).Hash)
+		if !w.IsVetting(push) {
 			t.Error("a large script does not wait")
 		}
 		synctest.Wait()
@@ -148,13 +150,18 @@ func TestLargeScriptIsVettedBesideTheLeader(t *testing.T) {
 
 func TestReturnThatNowFailsIsNoted(t *testing.T) {
 	for body, isNoted := range map[string]bool{
-		`return nil, "no"`: true, `return false, k`: true, `return pcall(query, k)`: true,
+		`return nil, "no"`:                                   true,
+		`return false, k`:                                    true,
+		`return pcall(query, k)`:                             true,
 		`local ok, err = pcall(query, k) return ok, err`:     true,
 		`local function g() return nil, "no" end return g()`: true,
 		`return nil, { message = "no" }`:                     true,
 		`return nil`:                                         false,
-		`return nil, 1`:                                      false, `return true, "yes"`: false, `return query(k)`: false,
-		`return k, n`: false, `return (pcall(query, k))`: false,
+		`return nil, 1`:                                      false,
+		`return true, "yes"`:                                 false,
+		`return query(k)`:                                    false,
+		`return k, n`:                                        false,
+		`return (pcall(query, k))`:                           false,
 	} {
 		src := vetted(2, body)
 		notes := Notes(src, NewestLanguage)

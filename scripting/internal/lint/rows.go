@@ -57,8 +57,8 @@ func (c *checker) mayBeOnePerEntry(t *tree, set *ast.FuncCallExpr) bool {
 	})
 }
 
-// isOnlyPrepared reports whether each change of a copy may only prepare a field for a later read, as
-// a default or a conversion does. One that adds to the field is meant to last.
+// isOnlyPrepared reports whether each change of a copy may only prepare a field for a later read,
+// as a default or a conversion does. One that adds to the field is meant to last.
 func isOnlyPrepared(t *tree, v *variable) bool {
 	for i, use := range v.uses {
 		path := pathOf(t, use)
@@ -236,8 +236,8 @@ func isEntryKey(t *tree, key ast.Expr) (hasIndex bool) {
 	return hasIndex
 }
 
-// readOnly returns the queries, the routes that are queries, the invariant and, if w is not nil, the
-// functions that only these call. What they change can only be meant for themselves.
+// readOnly returns the queries, the routes that are queries, the invariant and, if w is not nil,
+// the functions that only these call. What they change can only be meant for themselves.
 func (c *checker) readOnly(w *flow) map[*ast.FunctionExpr]bool {
 	all := map[*ast.FunctionExpr]bool{}
 	if w != nil {
