@@ -18,13 +18,13 @@ const enforcedShop = `---@class Order
 ---@type tidelock.Map<Order>
 local orders = state.map("orders")
 ---@type tidelock.Map<Order>, tidelock.Value<integer>
-local loose, free = state.map("loose", { checked = false }), state.value("free", 0, { checked = false })
+local m, free = state.map("m", { checked = false }), state.value("free", 0, { checked = false })
 ---@type tidelock.Value<integer>
 local last = state.value("last", 0)
 local bank = service("bank")
 local commands, queries, internal = {}, {}, {}
 function commands.put(k, v) orders:set(k, v) end
-function commands.put_loose(k, v) loose:set(k, v) free:set(v) end
+function commands.put_loose(k, v) m:set(k, v) free:set(v) end
 function commands.set_last(v) last:set(v) end
 function commands.later(name, v) timer.at(0, name, v) end
 function commands.ask(v) return bank:call({}, "answered", v) end
@@ -249,7 +249,8 @@ return { name = "u", version = 1, commands = {
 	nested := func(n int) []byte {
 		return sent(t, `["typed",`+strings.Repeat(`{"a":`, n)+`"end"`+strings.Repeat(`,"z":3}`, n)+"]")
 	}
-	if l.want(nested(8), "null"); spentBy(l).Steps < 10_000 {
+	l.want(nested(8), "null")
+	if spentBy(l).Steps < 10_000 {
 		t.Errorf("the check has cost %d steps", spentBy(l).Steps)
 	}
 	l.want(nested(30), "bad_arguments: v takes more than")

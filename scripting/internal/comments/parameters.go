@@ -71,9 +71,11 @@ func parameterTypes(names *valuetype.Names, comment []string) map[string]*valuet
 		if found == nil {
 			continue
 		}
-		if types[found[1]] = names.OrAny(found[3]); found[2] != "" {
-			types[found[1]] = types[found[1]].OrNil()
+		t := names.OrAny(found[3])
+		if found[2] != "" {
+			t = t.OrNil()
 		}
+		types[found[1]] = t
 	}
 	return types
 }

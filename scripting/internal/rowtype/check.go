@@ -25,6 +25,9 @@ func (t *Type) Check(r *value.Reader, limit int) (steps int, _ *Misfit) {
 
 // CheckKeeping is Check for a value that may have some undeclared fields. kept may be nil.
 func (t *Type) CheckKeeping(r *value.Reader, limit int, kept *Kept) (steps int, _ *Misfit) {
+	if limit > 0 && t.readPlain(r) {
+		return 1, nil
+	}
 	c := checker{r: *r, limit: limit, kept: kept}
 	if c.fits(t, 0) && c.steps <= limit {
 		*r = c.r
@@ -57,6 +60,9 @@ type checker struct {
 func (c *checker) fits(t *Type, depth int) bool {
 	if c.steps++; c.steps > c.limit {
 		return false
+	}
+	if depth <= value.MaxDepth && t.readPlain(&c.r) {
+		return true
 	}
 	start := c.r
 	token, ok := c.next()
@@ -152,7 +158,7 @@ func (t *table) beginsWith(head value.Token) bool {
 
 func (c *checker) fitsContents(t *table, head value.Token, depth int) bool {
 	contents, required := c.r, 0
-	for i := range head.Len {
+	for i := c.readPlainItems(t, head.Len, depth); i < head.Len; i++ {
 		key := value.Token{Kind: value.Number, Number: float64(i + 1)}
 		if head.Kind == value.Map {
 			key, _ = c.next() // after an error it is nil, which no table admits
@@ -186,6 +192,19 @@ func (c *checker) fitsContents(t *table, head value.Token, depth int) bool {
 	}
 	return required >= t.required ||
 		c.refuse(cause{fault: missingField, table: t, contents: contents, got: head})
+}
+
+// readPlainItems reads up to n items of a list while readPlain takes them, for the steps that fits
+// would take. It returns their number.
+func (c *checker) readPlainItems(t *table, n, depth int) (read int) {
+	if t.element == nil || depth >= value.MaxDepth {
+		return 0
+	}
+	for n = min(n, c.limit-c.steps); read < n && t.element.readPlain(&c.r); {
+		read++
+	}
+	c.steps += read
+	return read
 }
 
 // partFor returns the type of the value under a key, which is item i of its table, or nil.

@@ -38,7 +38,8 @@ func (p *Parameters) Check(r value.Reader, first, count, limit int) (steps int, 
 		case t.readPlain(&r), i == end-1 && t.takesTableAt(r):
 		default:
 			n, misfit := t.Check(&r, limit-steps)
-			if steps += n; misfit != nil {
+			steps += n
+			if misfit != nil {
 				return steps, misfit.Of(p.nameOf(i))
 			}
 		}
@@ -80,7 +81,7 @@ func (t *Type) TakesTexts() bool { return t.admits&texts != 0 }
 func (t *Type) IsAny() bool { return t.admits == everything }
 
 // readPlain reads the next value if it is a short string or an integer, and the type admits all of
-// those. It is a fast path, as most arguments are such values.
+// those. It is a fast path, as most values are such.
 func (t *Type) readPlain(r *value.Reader) bool {
 	if t.admits&texts != 0 {
 		if _, ok := r.Text(); ok {

@@ -1,8 +1,8 @@
 // Package rowtype checks encoded values against declared types, including classes and aliases, for
 // rows and arguments. Package comments finds the types.
 //
-// The verdicts, messages and steps of Check are part of version 11 of the language, those of Kept of
-// version 12, and those of Parameters of version 13. Changing any needs a switch in lua.Rules.
+// The verdicts, messages and steps of Check are part of version 11 of the language, those of Kept
+// of version 12, and those of Parameters of version 13. Changing any needs a switch in lua.Rules.
 package rowtype
 
 import (

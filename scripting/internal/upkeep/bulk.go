@@ -5,7 +5,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/current"
-	"github.com/tidelock-raft/tidelock/scripting/internal/rowtype"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
@@ -72,10 +71,7 @@ func (b *Bulk) readItems(st *script.Store, c *script.Call) bool {
 	if t := s.Commands[st.Name].Types; t != nil && s.CheckArguments(t, c) != nil {
 		return false
 	}
-	var rows *rowtype.Type // nil: they are not checked
-	if s.Collections[st.Number].IsChecked {
-		rows = s.RowTypes[st.Number]
-	}
+	isChecked := s.Collections[st.Number].IsChecked
 	if !s.Take(st.Steps+mapSteps(s, head.Len), script.TableCost+head.Len*script.PairCost) {
 		return false
 	}
@@ -91,12 +87,13 @@ func (b *Bulk) readItems(st *script.Store, c *script.Call) bool {
 		b.items = append(b.items, item{mid - uint32(len(key)), mid, end})
 		itemSteps, itemBytes := s.StorePrice(st, len(key), len(val))
 		steps, bytes = steps+itemSteps, bytes+itemBytes
-		if rows != nil {
+		if isChecked {
 			r := value.NewReader(val)
-			checking, misfit := rows.Check(&r, int(s.Limits().Steps))
-			if steps += checking; misfit != nil {
+			checking, misfit := s.RowTypes[st.Number].Check(&r, int(s.Limits().Steps))
+			if misfit != nil {
 				return false
 			}
+			steps += checking
 		}
 	}
 	return s.Take(steps, bytes) && !all.r.More()

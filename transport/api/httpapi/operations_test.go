@@ -57,7 +57,8 @@ return { name = "x", version = 1, commands = { echo = echo }, queries = { echo =
 	if !id.Type.Is("integer") || strings.Join(node.Required, ",") != "size" {
 		t.Errorf("got the schemas %+v and %+v", id, node)
 	}
-	for path, method := range map[string]string{"/v1/queries/echo": "GET", "/v1/commands/echo": "POST"} {
+	methods := map[string]string{"/v1/queries/echo": "GET", "/v1/commands/echo": "POST"}
+	for path, method := range methods {
 		for arguments, want := range map[string]string{
 			"?id=1":                         `"value":[1]`,
 			"?id=1&node=%7B%22size%22:2%7D": `"value":[1,{"size":2}]`,

@@ -5,8 +5,8 @@ var requests = []Mutant{
 	{
 		Name: "a script in an older language has names bound by an outdated description",
 		File: "transport/api/httpapi/bind.go",
-		Old:  "if b.isNamed && (isQuery || !hasText) || mayBeOld && isKnown {",
-		New:  "if !hasText || mayBeOld || isKnown {",
+		Old:  "if b.isNamed && (isQuery || !hasText(c)) || mayBeOld && isKnown {",
+		New:  "if !hasText(c) || mayBeOld || isKnown {",
 		Test: "TestOutdatedDescriptionBindsNothing", Package: "transport/api/httpapi",
 	}, {
 		Name: "a command with names runs in a language that earlier nodes have",
