@@ -11,7 +11,7 @@ end
 
 local function change(name, percent)
   if flags:get(name) == percent then return end
-  flags:set(name, percent)
+  if percent then flags:set(name, percent) else flags:delete(name) end
   emit("flag", { name = name, percent = percent })
 end
 

@@ -86,16 +86,24 @@ func laterEscape(rest string) string {
 			return fmt.Sprintf(`Lua 5.1 has no escape \x%s; write \%03d`, digits, n)
 		}
 	case strings.HasPrefix(rest, "u{"):
-		digits, instead := leading(rest[2:], hex, 8), ""
-		if n, err := strconv.ParseInt(digits, 16, 32); err == nil && utf8.ValidRune(rune(n)) {
-			instead = ", or "
-			for _, b := range utf8.AppendRune(nil, rune(n)) {
-				instead += fmt.Sprintf(`\%03d`, b)
-			}
-		}
-		return fmt.Sprintf(`Lua 5.1 has no escape \u{%s}; write the character itself%s`, digits, instead)
+		digits := leading(rest[2:], hex, 8)
+		return unicodeEscape("{"+digits+"}", digits)
+	case strings.HasPrefix(rest, "u") && len(leading(rest[1:], hex, 4)) == 4: // as in JSON
+		return unicodeEscape(rest[1:5], rest[1:5])
 	}
 	return largeEscape(rest)
+}
+
+// unicodeEscape returns the message for \u and what is written behind it, which has these digits.
+func unicodeEscape(written, digits string) string {
+	instead := ""
+	if n, err := strconv.ParseInt(digits, 16, 32); err == nil && utf8.ValidRune(rune(n)) {
+		instead = ", or "
+		for _, b := range utf8.AppendRune(nil, rune(n)) {
+			instead += fmt.Sprintf(`\%03d`, b)
+		}
+	}
+	return fmt.Sprintf(`Lua 5.1 has no escape \u%s; write the character itself%s`, written, instead)
 }
 
 // leading returns up to most of the letters with which a text begins.

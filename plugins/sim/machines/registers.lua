@@ -26,7 +26,7 @@ return {
 
     cas = function(key, old, new, mark)
       if kv:get(key) ~= old then fail("conflict", "the value has changed") end
-      kv:set(key, new)
+      if new == nil then kv:delete(key) else kv:set(key, new) end
       return "OK"
     end,
 
@@ -81,7 +81,7 @@ return {
     end,
 
     leave = function(key, value)
-      litter:set(key, value)
+      if value == nil then litter:delete(key) else litter:set(key, value) end
       if value == nil then fail("gone", "there is nothing to leave") end
     end,
   },

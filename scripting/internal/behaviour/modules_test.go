@@ -125,6 +125,7 @@ func TestEscapesThatGiveOtherBytesAreRefused(t *testing.T) {
 	for _, c := range []versioned{
 		{"", `"\x41"`, `"x41"`, `m.lua:2: Lua 5.1 has no escape \x41; write \065`},
 		{"", `'\u{e9}'`, `"u{e9}"`, `no escape \u{e9}; write the character itself, or \195\169`},
+		{"", `"\u00e9"`, `"u00e9"`, `no escape \u00e9; write the character itself, or \195\169`},
 		{"", `"\u{110000}"`, `"u{110000}"`, `no escape \u{110000}; write the character itself`},
 		{"", `"a\z b"`, `"az b"`, `m.lua:2: Lua 5.1 has no escape \z`},
 		{"", `"\321"`, `"A"`, `m.lua:2: the escape \321 is above 255`},

@@ -8,7 +8,7 @@ local sums = state.map("sums") -- empty between calls: only a map adds exactly
 
 -- add_exactly returns the sum of two decimal texts, or nil if it is out of range.
 local function add_exactly(old, by)
-  sums:set(1, old)
+  if old then sums:set(1, old) end
   local ok, sum = pcall(sums.add, sums, 1, by)
   sums:delete(1)
   return ok and sum or nil

@@ -19,7 +19,7 @@ return {
 
     cas = function(key, old, new)
       if registers:get(key) ~= old then fail("conflict", "the value has changed") end
-      registers:set(key, new)
+      if new == nil then registers:delete(key) else registers:set(key, new) end
       return version
     end,
 

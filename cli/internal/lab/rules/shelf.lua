@@ -10,7 +10,7 @@ return {
 
   commands = {
     stow = function(key, value, times) items:set(key, string.rep(value, times or 1)) end,
-    shift = function(key, value) items:set(key, value) end, -- without a value, it deletes
+    shift = function(key, value) if value then items:set(key, value) else items:delete(key) end end,
     scrap = function(key)
       items:delete(key)
       discarded:set(discarded:get() + 1)
