@@ -11,6 +11,7 @@ local rows = state.map("rows")
 return {
   name = "guarded", version = 1, limits = { steps = 100000 },
   allow = function(user, command, key)
+    if command == "get" or command == "me" then return key ~= "secret" end
     if key == "spin" then while true do end end
     if key == "shut" then fail("shut", "not today") end
     if key == "trace" then rows:set("trace", "left") end
@@ -36,6 +37,7 @@ const guardedTests = `return { tests = {
     t.fails("forbidden", "put", "bob", "1")
     t.fails("forbidden", "put_all", { bob = "1" })
     t.equal({ t.query("get", "ann"), t.query("get", "bob") }, { "1" })
+    t.fails("forbidden", "get", "secret")
   end,
   ["allow is metered, can fail, and leaves no trace"] = function(t)
     t.fails("limit", "put", "spin", "1")

@@ -23,7 +23,7 @@ local total, random, mail = state.value("total", 0), state.random(), service("ma
 local keys = state.map("keys", { expires = true, changes = true })
 local commands, internal = {}, {}
 
----@param id string
+-- Opens an order.
 function commands.open(id, item)
   total:set(total:get() + 1)
   orders:set(id, { item = item, status = "open" })
@@ -198,7 +198,7 @@ func TestArgumentsAreBoundAndCheckedByTheCandidate(t *testing.T) {
 	p.differs(p.edited("open(id, item)", "open(id, what)", "item = item", "item = what"), 1,
 		"2"+refused, "3"+refused)
 	p.differs(p.edited("open(id, item)", "open(item, id)"), 1, "4 open: orders")
-	p.differs(p.edited("\n", scripting.TypesDirective+"\n"), 1, "4"+refused)
+	p.differs(p.edited("-- Opens an order.", "---@param id string"), 1, "4"+refused)
 }
 
 func TestSchedulesPassTheirTimeOnlyIfTheFunctionHasChanged(t *testing.T) {

@@ -206,7 +206,7 @@ func undoShop(version int, declarations, fields string) string {
 	  commands = {
 	    put = function(key, v) rows:set(key, v) end,
 	    fill = function(lo, hi, n) for i = lo, hi do rows:set(i, string.rep("x", n)) end end,
-	    clear = function() rows:remove {} end,
+	    clear = function() rows:remove { all = true } end,
 	    order = function(key)
 	      last:set(last:get() + 1) rows:set(key, 1) emit("ordered", key)
 	      timer.at(ctx.time() + 1000, "clear")

@@ -68,7 +68,7 @@ func TestUndoRestoresInnerRowsThatMigrateHasDeleted(t *testing.T) {
 	r := newUndoRig(t, undoScript, scripting.NewestLanguage)
 	r.ops("set users u 11", "set items u/i 1")
 	r.user = "ann"
-	s := undoOf(r.push(undoVersion(2, `migrate = function() users:remove {} end,`)))
+	s := undoOf(r.push(undoVersion(2, `migrate = function() users:remove { all = true } end,`)))
 	s.To, s.Command, s.User = r.rollBack(), "@push", "ann"
 	if p := r.mustUndo(s, false); fmt.Sprint(p.Calls) != "[{@push ann 1}]" {
 		t.Errorf("got the calls %v", p.Calls)
@@ -113,7 +113,7 @@ func TestUndoPlanCountsTheTimersAndAnswersSince(t *testing.T) {
 		  commands = {
 		    hold = function(seat, ms) holds:set(seat, 1) timer.at(ctx.time() + ms, "lapse", seat) end,
 		    send = function() mail:call({}, "sent") end,
-		    withdraw = function() holds:remove {} end,
+		    withdraw = function() holds:remove { all = true } end,
 		  },
 		  internal = {
 		    lapse = function(seat) if not holds:get(seat) then fail("gone") end holds:delete(seat) end,

@@ -106,7 +106,7 @@ func TestEventsGrowUnderABound(t *testing.T) {
 const stocker = `local rows = state.map("rows")
 return { name = "stocker", version = 1,
   commands = {
-    put = function(key, n) rows:set(key, n and ("x"):rep(n)) end,
+    put = function(key, n) if n then rows:set(key, ("x"):rep(n)) else rows:delete(key) end end,
     later = function(key, n) timer.at(0, "put", key, n) end,
   },
   queries = { keys = function() return table.concat(rows:keys(), ",") .. "." end } }`

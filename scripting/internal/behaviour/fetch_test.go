@@ -23,7 +23,7 @@ end
 return { name = "two", version = 1, commands = {
 	fill = function(round)
 		for i = 1, 2000 do
-			a:set(tostring(i), (i + round) % 5 > 0 and i * round or nil)
+			if (i + round) % 5 > 0 then a:set(tostring(i), i * round) else a:delete(tostring(i)) end
 			b:set(tostring(i), -i * round)
 		end
 	end,

@@ -31,20 +31,24 @@ local function put(u, i, at, text, tags)
   rows:set(1000 * u + i, { u = u, at = at, text = text, tags = tags, form = version })
 end
 local function wide(u, i) return u .. ("\255"):rep(300) .. i end
+local function store(m, key, v) if v == nil then m:delete(key) else m:set(key, v) end end
 return { name = "mail", version = version,
   convert = { rows = function(row) row.form = version return row end },
   commands = {
     put = put,
     join = function(u) users:set(u, true) end,
     leave = function(u) users:delete(u) users:set(u, true) end,
-    note = function(u, i, v) notes:of(u):set(1000 * u + i, v) end,
-    long = function(u, i, v) long:set(wide(u, i), v) end,
+    note = function(u, i, v) store(notes:of(u), 1000 * u + i, v) end,
+    long = function(u, i, v) store(long, wide(u, i), v) end,
     delete = function(u, i) rows:delete(1000 * u + i) end,
     rename = function(u, i, j) rows:rename(1000 * u + i, 1000 * u + j) end,
     expire = function(u, i, ms) rows:expire(1000 * u + i, ctx.time() + ms) end,
     fill = function(u, n) for i = 0, n - 1 do put(u, i, i %% 20, "f", { i %% 3 }) end end,
     jot = function(u, n) for i = 0, n - 1 do notes:of(u):set(1000 * u + i, i %% 20) end end,
-    remove = function(u, name, o) map(u, name):remove(o) end,
+    remove = function(u, name, o)
+      if not o.all then o.skip = o.skip or 0 end
+      map(u, name):remove(o)
+    end,
     fails = function(u, i)
       put(u, i, i, "x")
       rows:remove { by = "user", prefix = { u } }
@@ -458,7 +462,7 @@ func TestFollowerOutlivesTheKeptKeysOnlyIfItIsChecked(t *testing.T) {
 		"in a large cut": func() {
 			l.call("fill", 2, 999)
 			l.call("fill", 3, 999)
-			l.call("remove", 1, "rows", luaOptions{})
+			l.call("remove", 1, "rows", luaOptions{"all": true})
 		},
 	} {
 		l.call("fill", 1, 20)

@@ -20,7 +20,7 @@ func ledger(version int, options, more string) Source {
 	return Source{Name: "ledger.lua", Text: fmt.Appendf(nil, `
 local rows = state.map("rows", { expires = true, %s })
 return { name = "ledger", version = %d, commands = {
-    set = function(k, row) rows:set(k, row) end,
+    set = function(k, row) if row == nil then rows:delete(k) else rows:set(k, row) end end,
     try = function(k, row) pcall(function() rows:set(k, row) error() end) end,
     rename = function(a, b) rows:rename(a, b) end,
     expire = function(k) rows:expire(k, 0) end,

@@ -18,7 +18,7 @@ return { name = "inner", version = 1,
 }
 
 func TestOnlyTimersCallInternalCommands(t *testing.T) {
-	for _, allow := range []string{"", `allow = function(_, name) return name == "later" end`} {
+	for _, allow := range []string{"", `allow = function(_, name) return name ~= "store" end`} {
 		l := installedIn(t, withInternal(allow), NewestLanguage)
 		l.call("later", "a")
 		l.finish()

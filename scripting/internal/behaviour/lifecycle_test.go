@@ -143,7 +143,7 @@ func TestFailedPushLeavesNoTrace(t *testing.T) {
 	declare := `local b, a = state.map("b"), state.map("a")`
 	migrate := func(body string) Source {
 		return shop(2, declare,
-			`migrate = function() b:set(1, 1) a:set("x", nil) emit("e", 1) `+body+` end`)
+			`migrate = function() b:set(1, 1) a:delete("x") emit("e", 1) `+body+` end`)
 	}
 	var crowd strings.Builder
 	for i := range 1023 {
@@ -182,7 +182,7 @@ func TestFailedPushLeavesNoTrace(t *testing.T) {
 	l.wantNoTrace(must(t, data, err), "unknown_command: shop has no '@nothing'")
 
 	l.do(pushOver(t, l.Machine, shop(2, declare,
-		`rollback = function() b:set(1, 1) a:set("x", nil) error("stay") end`)))
+		`rollback = function() b:set(1, 1) a:delete("x") error("stay") end`)))
 	l.wantNoTrace(rollbackOf(t, l.Machine), "error: rollback: shop.lua:")
 }
 

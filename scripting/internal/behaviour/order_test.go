@@ -18,7 +18,7 @@ return { name = "board", version = 1,
   commands = {
     set = function(k, score) players:set(k, {score = score}) end,
     fill = function(n) for i = 1, n do players:set(i, {score = i * 7919 % 100003}) end end,
-    cut = function(q) return players:remove(q) end,
+    cut = function(q) q.skip = q.skip or 0 return players:remove(q) end,
   },
   queries = {
     top = function(n) return players:range{by = "score", reverse = true, limit = n} end,

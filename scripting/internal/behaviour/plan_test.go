@@ -113,9 +113,9 @@ func TestPlanIsAdmittedAsAPush(t *testing.T) {
 		if action, note := m.ActionOf(data, false); action != ofPush || note != want {
 			t.Errorf("got %v and %q, want %v and %q", action, note, ofPush, want)
 		}
-		if m.Admit(data) != nil || m.AdmitAt(core.FeatureLevel8, data) != nil ||
-			m.AdmitAt(core.FeatureLevel7, data) == nil {
-			t.Errorf("%s is not admitted at feature level 8 alone", want)
+		if m.Admit(data) != nil || m.AdmitAt(core.LevelLanguage13, data) != nil ||
+			m.AdmitAt(core.FeatureLevel9, data) == nil {
+			t.Errorf("%s is not admitted at feature level 10 alone", want)
 		}
 	}
 }

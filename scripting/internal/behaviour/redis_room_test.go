@@ -218,7 +218,7 @@ func TestNewestRedisTakesOverFromTheThirdAndBack(t *testing.T) {
 	push, err := EncodePushIn(NewestRedis(), scriptOf(l).Hash, NewestLanguage)
 	l.want(must(t, push, err), `{"hash"`)
 	l.call("eval", "return 4", 0)
-	for _, version := range []int{5, 3} {
+	for _, version := range []int{6, 3} {
 		l.say("lrange l 0 -1", `["a","b","c"]`)
 		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 3"))), "3")
 		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 4"))), "4")

@@ -38,7 +38,7 @@ func TestNewestRedisTakesOverTheDataOfTheFirst(t *testing.T) {
 		t.Errorf("a push in version 6: got %s", got)
 	}
 	data, err = EncodePushIn(NewestRedis(), scriptOf(l).Hash, 7)
-	if got := l.do(must(t, data, err)); l.Version() != 5 {
+	if got := l.do(must(t, data, err)); l.Version() != 6 {
 		t.Fatal(got)
 	}
 	l.say("mget s "+mark+" "+longest, `["text","1","3"]`)

@@ -14,7 +14,7 @@ const heaps = `
 local plain, owners = state.map("plain"), state.map("owners", { changes = true, expires = true })
 local inner = state.map("inner", { of = owners, order = "value", scan = true })
 local indexed = state.map("indexed", { scan = true, order = "n" })
-local maps = { plain = plain, owners = owners, indexed = indexed }
+local ALL, maps = { skip = 0 }, { plain = plain, owners = owners, indexed = indexed }
 local function open(name) return maps[name] or inner:of(1) end
 return { name = "heaps", version = 1, limits = { steps = STEPS }, commands = {
   fill = function(name, lo, hi)
@@ -32,8 +32,8 @@ return { name = "heaps", version = 1, limits = { steps = STEPS }, commands = {
     end)
     return open(name):remove(range)
   end,
-  undo = function(name) while true do pcall(function() open(name):remove {} error() end) end end,
-  fails = function(name) open(name):remove {} fail("no", "no") end,
+  undo = function(name) while true do pcall(function() open(name):remove(ALL) error() end) end end,
+  fails = function(name) open(name):remove(ALL) fail("no", "no") end,
 } }`
 
 func filledHeap(t *testing.T, language uint32, name string, rows, steps int) *living {

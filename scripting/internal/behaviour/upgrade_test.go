@@ -89,7 +89,7 @@ func TestRehearsalOfUpgrade(t *testing.T) {
 	src := Source{Name: "tells.lua", Text: []byte(tells)}
 	l := newLiving(t, src)
 	l.want(install(t, src), "{")
-	for language, want := range map[uint32]string{5: "version: ", 6: "{", 12: "{", 13: "refused: "} {
+	for language, want := range map[uint32]string{5: "version: ", 6: "{", 13: "{", 14: "refused: "} {
 		data, err := EncodeRehearseIn(src, language)
 		if got := shown1(t, l.Query(must(t, data, err))); !strings.HasPrefix(got, want) {
 			t.Errorf("in version %d: got %s, want %s", language, got, want)

@@ -25,14 +25,14 @@ kv:count{}, kv:at(1), kv:rank(1)                            --: 0, nil, nil
 
 scores:set("ann", 5) scores:delete("cy")
 scores:keys{by = "value"}                                   --: {"ann", "bo", "dee"}
-(pcall(function() scores:set("bo", 99) scores:remove{} error("no") end)) --: false
+(pcall(function() scores:set("bo", 99) scores:remove{skip = 0} error("no") end)) --: false
 scores:keys{by = "value"}                                   --: {"ann", "bo", "dee"}
 scores:remove{by = "value", from = 10, limit = 1}           --: 1
 scores:keys{by = "value"}                                   --: {"ann", "dee"}
 scores:remove{reverse = true, limit = 1}, scores:len()      --: 1, 1
 scores:set("t", true) scores:set("s", "text") scores:set("l", ("x"):rep(5000))
 scores:keys{by = "value"}, scores:len()                     --: {"ann", "s"}, 4
-scores:rank("t", {by = "value"}), scores:remove{}           --: nil, 4
+scores:rank("t", {by = "value"}), scores:remove{skip = 0}           --: nil, 4
 
 people:set("ann", {age = 40}) people:set("bo", {age = 30, x = {1, {2}}}) people:set("cy", {1, 2}) people:set("dee", 20)
 people:keys{by = "age"}, people:len()                       --: {"bo", "ann"}, 4

@@ -34,7 +34,7 @@ owners:set("b", "new")
 b:get("x")                                                  --: error: the row that this map was within has gone
 fields:of("b"):len(), fields:of("b"):get("x")               --: 0, nil
 fields:of("b"):first(), fields:of("b"):last()               --: nil, nil
-fields:of("b"):remove{}, fields:of("b"):keys()              --: 0, {}
+fields:of("b"):remove{skip = 0}, fields:of("b"):keys()              --: 0, {}
 fields:of("b"):set_all{p = 1, q = 2}
 fields:of("b"):remove{limit = 1}, fields:of("b"):keys()     --: 1, {"q"}
 owners:changed("b") == ctx.index()                          --: true

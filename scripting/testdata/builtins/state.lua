@@ -5,7 +5,7 @@ kv:get("a")                                            --: {1, {["x"] = "y"}}
 kv:has("a"), kv:len()                                  --: true, 1
 kv:set("a", false)                                     --:
 kv:get("a"), kv:has("a")                               --: false, true
-kv:set("a", nil)                                       --:
+kv:delete("a")                                         --:
 kv:has("a"), kv:len()                                  --: false, 0
 kv:set("b", 1)                                         --:
 kv:delete("b")                                         --:
@@ -21,7 +21,7 @@ kv:set("f", function() end)                            --: error: this value can
 kv:set("f", setmetatable({}, {}))                      --: error: a table with a metatable cannot be stored
 kv:set("f", {[1.5] = 1})                               --: error: the key '1.5' in a table cannot be stored
 kv:set("f", {[true] = 1})                              --: error: a boolean as a key in a table
-(kv:set("f", ("x"):rep(2^20))), kv:set("f", nil), kv:has("f") --: error: more than 1048576 bytes --7: nil, nil, false
+(kv:set("f", ("x"):rep(2^20))), kv:delete("f"), kv:has("f") --: error: more than 1048576 bytes --7: nil, nil, false
 kv.get("a")                                            --: error: call methods with a colon, as in kv:get(key)
 kv:nothing()                                           --: error: state.map 'kv' has no method 'nothing'; kv:get(key) reads a key  --5: error: there is no method 'nothing'
 state.map("later")                                     --: error: state.map may be used only while the script loads
