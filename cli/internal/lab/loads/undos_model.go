@@ -26,6 +26,7 @@ local function writer(name)
       else rows:set(key, rows:get(key)) end
       record[#record + 1] = { key, found, get(key) }
     end
+    -- tidelock: ignore entry-as-key
     history:set(ctx.index(), { index = ctx.index(), command = name, writes = record })
   end
 end
