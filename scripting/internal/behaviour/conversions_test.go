@@ -116,7 +116,9 @@ func TestConvertIsHeldToItsRules(t *testing.T) {
 }
 
 func TestFailingRowStopsConversionUntilItChanges(t *testing.T) {
-	for _, remedy := range []any{nil, map[string]any{"c": 1}} {
+	for _, remedy := range [][]byte{
+		encode(t, "delete", 1200), encode(t, "set", 1200, map[string]any{"c": 1}),
+	} {
 		l := installedIn(t, ledger(1, ledgerIndexes, ""), NewestLanguage)
 		l.call("fill", 1, 1500)
 		l.call("set", 1200, map[string]any{"bad": true})
@@ -129,7 +131,7 @@ func TestFailingRowStopsConversionUntilItChanges(t *testing.T) {
 		}
 		l.wantAnswer(`"done":1199,"failure":"error: bad row","key":"1200"`, names.Script)
 		l.wantAnswer(`"c":1300`, "get", 1300)
-		l.call("set", 1200, remedy)
+		l.do(remedy)
 		l.finish()
 		if l.StoppedConversions() != nil || l.stored("c") < 1499 {
 			t.Errorf("got %v and %d converted rows", l.StoppedConversions(), l.stored("c"))

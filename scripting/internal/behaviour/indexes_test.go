@@ -20,7 +20,7 @@ func ledger(version int, options, more string) Source {
 	return Source{Name: "ledger.lua", Text: fmt.Appendf(nil, `
 local rows = state.map("rows", { expires = true, %s })
 return { name = "ledger", version = %d, commands = {
-    set = function(k, row) if row == nil then rows:delete(k) else rows:set(k, row) end end,
+    set = function(k, row) rows:set(k, row) end, delete = function(k) rows:delete(k) end,
     try = function(k, row) pcall(function() rows:set(k, row) error() end) end,
     rename = function(a, b) rows:rename(a, b) end,
     expire = function(k) rows:expire(k, 0) end,
@@ -251,7 +251,7 @@ func TestBuildSortsInSteps(t *testing.T) {
 	l.wantAnswer(`"complete":true,"done":2500`, names.Script)
 	l.call("set", 0, map[string]any{"a": 1, "b": 1})
 	l.wantNoTrace(rollbackOf(t, l.Machine), "duplicate: the rows 0 and 1 ")
-	l.call("set", 0, nil)
+	l.call("delete", 0)
 	l.want(rollbackOf(t, l.Machine), `{"hash"`)
 	l.wantAnswer("2500", "count", "ba")
 }
