@@ -67,13 +67,16 @@ end
 ---@param id string
 function queries.kind(id) return type(id) end
 return { name = "till", version = 1, commands = commands, queries = queries }`
+	const unchecked = "-- tidelock: unchecked arguments"
 	for _, c := range []struct{ directive, line, want string }{
 		{"", "call pay 1200 10.50 2", "1200 pays 10.50 2"},
 		{"", "call pay 9007199254740993 true 2", "9007199254740993 pays true 2"},
-		{"", "call pay ann 10.50 2", "ann pays 10.5 2"}, // not refused, so as in earlier releases
+		{"", "call pay ann 10.50 2", "ann pays 10.50 2"},
+		{unchecked, "call pay 1200 10.50 2", "1200 pays 10.50 2"},
+		{unchecked, "call pay ann 10.50 2", "ann pays 10.5 2"}, // not refused
 		{"", "call pay 1200 10.50 twice", "bad_arguments"},
-		{"", "query kind 7", "number"},
-		{scripting.TypesDirective, "query kind 7", "string"},
+		{unchecked, "query kind 7", "number"},
+		{"", "query kind 7", "string"},
 	} {
 		src := scripting.Source{Name: "till.lua", Text: []byte(c.directive + "\n" + script)}
 		cluster := connecttest.Running(t, src)
