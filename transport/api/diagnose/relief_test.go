@@ -23,6 +23,7 @@ func TestFindingsNameTheMoveThatFreesANode(t *testing.T) {
 			"cluster rebalance", "cluster rebalance",
 		},
 		"too few":   {map[core.NodeID][]directory.Move{2: one}, "cluster rebalance", "cluster rebalance"},
+		"cut link":  {map[core.NodeID][]directory.Move{2: one}, "", ""},
 		"no target": {map[core.NodeID][]directory.Move{}, "", ""},
 		"no answer": {nil, "", ""},
 	} {
@@ -34,6 +35,9 @@ func TestFindingsNameTheMoveThatFreesANode(t *testing.T) {
 		h.replica(0, 1).FullNode, h.replica(0, 1).LacksMemory = 2, true
 		if name == "too few" {
 			h.Census.Directory.Group(11).Wanted = 5
+		}
+		if name == "cut link" {
+			h.nodes[2].Status.Peers[0].HeardMS = 9000
 		}
 		v := NewView(h.nodes)
 		v.Survey(context.Background(), func(_ string, data []byte) ([]byte, error) {

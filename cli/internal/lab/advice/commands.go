@@ -62,9 +62,11 @@ func paste(o *operator, step diagnose.Step) (line []string) {
 	return line
 }
 
-// runPasted runs a command of a step. It may fail, but must be well formed.
+// runPasted runs a command of a step. It may fail, but must be well formed, and must end.
 func runPasted(o *operator, line []string) (string, error) {
 	out, err := o.console.run(line)
+	o.demand(ruleCured, "commands", !errors.Is(err, errEndless), "%q runs for more than %v", line,
+		patience)
 	failed, ok := errors.AsType[*commandError](err)
 	o.demand(ruleCured, "commands", !ok || failed.code != exit.Usage || line[0] != "raft-client",
 		"%q cannot be pasted: %v", line, err)

@@ -84,6 +84,12 @@ func (c *console) line(y asking, words ...string) []string {
 	return append(line, "--endpoints", strings.Join(endpoints, ","))
 }
 
+// patience is how long the operator lets a command run. Some wait for a move without a limit.
+const patience = 2 * time.Minute
+
+// errEndless is the error of a command that the operator has interrupted.
+var errEndless = errors.New("advice: the command does not end")
+
 // run runs tidelock or its link raft-client, as Step.Command names them, and returns its standard
 // output.
 func (c *console) run(line []string) (string, error) {
@@ -104,7 +110,13 @@ func (c *console) run(line []string) (string, error) {
 	if root == nil {
 		return "", fmt.Errorf("there is no program %s", line[0])
 	}
-	if code := program.Run(context.Background(), env.Streams, root, line); code != exit.OK {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	code := program.Run(ctx, env.Streams, root, line)
+	if ctx.Err() != nil {
+		return out.String(), errEndless
+	}
+	if code != exit.OK {
 		return out.String(), &commandError{code, strings.TrimSpace(out.String() + complaints.String())}
 	}
 	return out.String(), nil

@@ -40,6 +40,8 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		{"the log of a machine is damaged soon after its restore", 20270101027,
 			"scheduled-backups,zones,apis,functions:pipeline,backlog,crashes,hangs,cuts,delays," +
 				"broken-backups,lost-disks,damaged-files,older-copies,restarts,machines,scripts"},
+		{"a move is advised to nodes between which a link is cut", 2701081023,
+			"small-disks,tally,crashes,cuts,clocks,full-disks,data-losses,advice"},
 		{"a leader whose clock is wrong changes an address", 231,
 			"small-disks,one-replica,documents:gRPC,sign-ups,tally,hangs,cuts,clocks,lost-disks," +
 				"full-disks,replacements,moves,machines,mistakes,advice"},
