@@ -64,9 +64,12 @@ func (c Config) open(inbox core.Inbox, listening func(core.PeerPort)) (core.Tran
 		inbox = cutInbox{inbox, c.IsCutOff}
 	}
 	var parts []multi.Part
-	for _, t := range c.Transports {
+	for i, t := range c.Transports {
 		env := c.Env
 		env.Listen = t.Listen
+		if i > 0 && env.Verifier != nil {
+			env.Verifier = laterVerifier{env.Verifier}
+		}
 		if len(c.Transports) > 1 {
 			env.Log = env.Log.With("transport", t.Name)
 		}
@@ -90,6 +93,27 @@ func (c Config) open(inbox core.Inbox, listening func(core.PeerPort)) (core.Tran
 		return nil, err
 	}
 	return trace.Transport(transport, show), nil
+}
+
+// errOfFirst is the result of a probe that is left out.
+var errOfFirst = errors.New("peers: the address belongs to the first transport")
+
+// laterVerifier is the verifier of a transport other than the first. It does not probe an address
+// without the name of a transport, which belongs to the first. That port may leave the handshake of
+// another protocol unanswered, and the peer would wait for longer than an election timeout.
+type laterVerifier struct{ core.PeerVerifier }
+
+// VerifyPeer implements core.PeerVerifier.
+func (v laterVerifier) VerifyPeer(peer core.NodeID, is core.PeerIdentity, ask askFunc) error {
+	if ask == nil {
+		return v.PeerVerifier.VerifyPeer(peer, is, nil)
+	}
+	return v.PeerVerifier.VerifyPeer(peer, is, func(at core.Addr) (core.PeerIdentity, error) {
+		if name, _ := at.Split(); name == "" {
+			return core.PeerIdentity{}, errOfFirst
+		}
+		return ask(at)
+	})
 }
 
 // cutInbox drops the messages of some peers.
