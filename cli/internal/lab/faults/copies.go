@@ -17,7 +17,7 @@ import (
 // ReportTime is how long a node needs to tell its peers of a write, and they to record that.
 const ReportTime = 3 * time.Second
 
-// closingTime is how long a node that ends lets the requests on one port finish.
+// closingTime is how long a node that ends lets its requests finish.
 const closingTime = 5 * time.Second
 
 // CopiesJudge returns the judge of the rule about older copies.
