@@ -1,6 +1,9 @@
 package archive
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // ownOf returns the backups of list that may be on the branch of the replica. Those of a copy of
 // the cluster, or from before it went back in time, must not take their place.
@@ -34,10 +37,27 @@ func (s *Scheduler) ownOf(list []Backup, n Node) (own []Backup) {
 }
 
 // isUrgent reports whether a backup is needed before its period: a restore would choose another
-// branch, or the run that this node writes begins after the newest backup. The first backup of a
-// history waits for its turn.
+// branch or another history, or the run that this node writes begins after the newest backup. The
+// first backup of a history waits for its turn.
+//
+// A restore takes a history for the successor of this one unless this one has written after the
+// first backup of the other. An idle cluster archives no entries, so only a backup shows that.
 func (s *Scheduler) isUrgent(own []Backup) bool {
 	newest := newestOf(own)
 	lacksBase := newest.Index != 0 && s.origin != s.served && !s.origin.leadsTo(newest.point())
-	return lacksBase || s.rival != "" && s.rival != s.answered
+	last := s.latest(own)
+	seemsEnded := last.Verified && !last.Time.After(s.arrival)
+	return lacksBase || seemsEnded || s.rival != "" && s.rival != s.answered
+}
+
+// lastArrival returns the latest time at which a history other than own has made its first backup,
+// or zero. It leaves out times that a backup made now would not follow. list is as List returns it.
+func lastArrival(list []Backup, own string) (last time.Time) {
+	now, isSeen := time.Now().Truncate(time.Millisecond), map[string]bool{own: true}
+	for _, b := range slices.Backward(list) {
+		if b.Verified && !isSeen[b.History] && b.Time.Before(now) {
+			isSeen[b.History], last = true, b.Time
+		}
+	}
+	return last
 }

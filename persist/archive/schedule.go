@@ -108,6 +108,7 @@ type listing struct {
 	foreign map[string]bool  // files that appeared later than applied, and conflict with it
 	applied point            // of the replica; zero: unknown
 	checked map[string]bool  // files that were compared with applied
+	arrival time.Time        // the result of lastArrival; zero for a named machine
 }
 
 // NewScheduler returns the scheduler for a valid schedule.
@@ -305,6 +306,9 @@ func (s *Scheduler) list(ctx context.Context, history string) ([]Backup, error) 
 	list, err := List(ctx, s.schedule.Bucket)
 	if err != nil {
 		return nil, err
+	}
+	if s.group == core.DefaultGroup {
+		s.arrival = lastArrival(list, history)
 	}
 	list = slices.DeleteFunc(list, func(b Backup) bool { return b.History != history })
 	early, unread, end := map[string]bool{}, 0, 0

@@ -2,6 +2,7 @@ package whole
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,7 +14,10 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/restore"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/backupurl"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/archive"
+	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
 // runLocal runs a command that needs no cluster.
@@ -61,5 +65,47 @@ func TestDrillLeavesTheBackupsOfProductionAlone(t *testing.T) {
 		l.write("successor")
 		l.Pass(time.Second)
 		l.want("latest", "successor")
+	})
+}
+
+// The drill runs under production's name, so it may write to the URL. The next backup of production
+// is not due within the test.
+func TestIdleProductionIsNotSucceededByADrill(t *testing.T) {
+	dir := t.TempDir()
+	withFleet(t, 1, func(c *server.Config) {
+		s, _, _ := backupurl.Parse("file://"+dir, os.Getenv)
+		s.Auditor = &backupurl.Auditor{Schedule: s}
+		c.Backup = &s
+	}, func(t *testing.T, f *fleet) {
+		f.CreateMachine("shop", teller, 1)
+		l, h := location{f, operator{f.Cluster}, dir, "file://" + dir}, f.Host(1)
+		l.write("production")
+		h.Kill()
+		disk, name, aside := filepath.Join(t.TempDir(), "disk"), l.name, t.TempDir()
+		l.Check(os.CopyFS(disk, os.DirFS(h.Dir())))
+		l.restore(l.url)
+		l.write("drill")
+		drill := l.newest()
+		h.Kill()
+		l.move(drill.History, dir, aside)
+		h.LoseDisk()
+		l.name = name
+		l.Check(os.CopyFS(h.Dir(), os.DirFS(disk)))
+		h.Start()
+		l.Pass(time.Minute)
+
+		// The first backup of the drill appears after the last entry of production.
+		again := filepath.Base(location{f, l.o, aside, ""}.backUpAgain(drill))
+		for _, file := range []string{again, again + ".sha256"} {
+			l.Check(os.Rename(filepath.Join(aside, file), filepath.Join(dir, file)))
+		}
+		l.Pass(5*time.Minute + time.Second)
+		wantPlan(t, dir, 0, exit.Usage, "has a fork", "give the cluster that you keep a new backup URL")
+		backups := len(must(archive.List(t.Context(), archive.Dir(dir))))
+		l.Pass(10 * time.Minute)
+		l.o.says("1", "cluster why", "backup_url_shared")
+		if got := len(must(archive.List(t.Context(), archive.Dir(dir)))); got != backups {
+			t.Errorf("got %d backups, want %d: one more is enough", got, backups)
+		}
 	})
 }
