@@ -75,6 +75,8 @@ func TestURLRefusesAForkInANamedMachine(t *testing.T) {
 		for _, folder := range []string{"log", "machines/idle"} {
 			l.Check(os.RemoveAll(filepath.Join(l.dir, folder)))
 		}
+		// It has also answered the backup of staging, which may take such a cluster minutes.
+		l.move(production.History, l.dir, t.TempDir())
 		l.addFiles(before)
 
 		named := l.url + "/" + production.Name
