@@ -27,6 +27,9 @@ func (m *Machine) Admit(data []byte) *core.Failure {
 	if f := admitLibraries(m.installed.Load(), data); f != nil {
 		return f
 	}
+	if f := admitUpgrade(m.installed.Load(), data); f != nil {
+		return f
+	}
 	if f := admitScript(m.installed.Load(), data); f != nil {
 		return f
 	}
@@ -46,6 +49,15 @@ func admitLibraries(i *installed.Script, command []byte) *core.Failure {
 		return script.Failed(Refused, "at the leader: "+err.Error()).Failure
 	}
 	return nil
+}
+
+// admitUpgrade applies RefuseUpgrade to an upgrade and to its plan.
+func admitUpgrade(i *installed.Script, command []byte) *core.Failure {
+	name, _, _ := requests.OpenReserved(command)
+	if name != names.Upgrade || i.Language >= Needs(command) {
+		return nil
+	}
+	return RefuseUpgrade(Source{Text: i.Text}, Needs(command))
 }
 
 // admitRoute refuses a command @route with another table than that of a script. The machine would

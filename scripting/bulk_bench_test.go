@@ -44,7 +44,8 @@ type bulkCase struct {
 
 var bulkCases = []bulkCase{
 	{"map", "plain:len()", func(f *filler, i int) { f.set("plain", "", i, i) }, []string{
-		"plain:remove{all=true}", "plain:remove{skip=1000,limit=900000}", "?plain:range()", "?plain:keys()",
+		"plain:remove{all=true}", "plain:remove{skip=1000,limit=900000}",
+		"?plain:range()", "?plain:keys()",
 		"?plain:page{limit=1e6}", "?plain:count{}", "?for k in plain:pairs() do plain:delete(k) end",
 		"?for k in plain:pairs() do plain:set(k,0) end",
 		"?local t={} for k=1,5e5 do t[-k]=k end plain:set_all(t)",
@@ -52,7 +53,8 @@ var bulkCases = []bulkCase{
 	{"indexes", "indexed:len()", func(f *filler, i int) {
 		f.set("indexed", "", i*7919%bulkRows, map[string]any{"n": i})
 	}, []string{
-		"indexed:remove{all=true}", "indexed:remove{by='n2',limit=900000}", "indexed:remove{limit=400000}",
+		"indexed:remove{all=true}", "indexed:remove{by='n2',limit=900000}",
+		"indexed:remove{limit=400000}",
 		"?indexed:scan(0,1e6)",
 	}},
 	{"owner", "owners:set('k',1) inner:of('k')", func(f *filler, i int) {
@@ -64,7 +66,9 @@ var bulkCases = []bulkCase{
 		f.set("owners@expires", "", i, bulkExpiry)
 		f.set("owners@row", "", i, id)
 		f.set("inner", string(state.AppendRow(nil, []byte(id))), 1, 1)
-	}, []string{"owners:remove{all=true}", "owners:remove{limit=200000}", "?owners:expiring(1)", expireAll}},
+	}, []string{
+		"owners:remove{all=true}", "owners:remove{limit=200000}", "?owners:expiring(1)", expireAll,
+	}},
 	{"list", "rpush k x", func(f *filler, i int) {
 		if i%8 == 0 {
 			f.set("items", f.row, i/8+1, []any{"a", "b", "b", "b", "b", "b", "b", fmt.Sprint(i)})

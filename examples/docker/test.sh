@@ -271,7 +271,7 @@ test_upgrade() {
 	done
 	eventually prints '^0$' statuses "$old"
 	eventually client cluster upgrade
-	eventually client script upgrade
+	eventually client script push kv
 	writes_go_on
 	stop_writes
 	state=$(digest)

@@ -157,8 +157,8 @@ func (t *Table) set(f *Frame, k, v Value) {
 		t.push(f, v)
 		t.moveToList(f)
 		return
-	case i == n:
-		t.noteNil(int(n) + 1)
+	case v.IsNil() && i != math.MaxUint:
+		t.noteNil(int(i) + 1)
 	case v.IsNil():
 		t.nils |= optionBit(k)
 	}

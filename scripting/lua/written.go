@@ -35,7 +35,7 @@ func (t *Table) NilField() (name string, ok bool) {
 }
 
 // EndsInNil reports whether nil was written behind the end of the list, as by {a, nil} or by
-// t[#t+1] = nil. Scripts cannot observe that.
+// t[3] = nil. Scripts cannot observe that.
 func (t *Table) EndsInNil() bool { return len(t.list) < int(t.lastNil) }
 
 // noteNil records that nil was written at a position, from 1, behind the end of the list.

@@ -161,7 +161,7 @@ func TestCursorSurvivesDeletesAndStaysInItsRange(t *testing.T) {
 		return map[string]any{"by": "ab", "prefix": []any{a}, "limit": 2, "reverse": back, "after": after}
 	}
 	_, cursor := l.page(of(3, false, nil))
-	l.call("set", 10, nil)
+	l.call("delete", 10)
 	for _, c := range []struct {
 		a    int
 		back bool
@@ -224,9 +224,9 @@ func testBuild(t *testing.T, next Source, at int, interrupt func(*living)) {
 	both(encode(t, "set", 1300, map[string]any{"a": 0, "b": 7}), "null")
 	both(encode(t, "set", 40, map[string]any{"b": []any{1}}), "null")
 	both(pushOver(t, l.Machine, next), "refused: in the row 40, a field of the index 'ab'")
-	both(encode(t, "set", 40, nil), "null")
+	both(encode(t, "delete", 40), "null")
 	both(pushOver(t, l.Machine, next), "duplicate: the rows 7 and 1300 of 'rows' have the same")
-	both(encode(t, "set", 7, nil), "null")
+	both(encode(t, "delete", 7), "null")
 	both(pushOver(t, l.Machine, next), `{"hash"`)
 	for _, by := range []string{"ab", "ba"} {
 		l.wantAnswer(twin.ask("keys", map[string]any{"by": by}), "keys", map[string]any{"by": by})

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -214,6 +215,20 @@ func TestKVTakesMoreThanItDeclares(t *testing.T) {
 	} {
 		if f := cmp.Or(w.Admit(call), w.apply(call, nil).Failure); f != nil {
 			t.Errorf("call %d: %v", i+1, f)
+		}
+	}
+}
+
+func TestEarlierBuiltInMachineIsPushedAndNotUpgraded(t *testing.T) {
+	for file, name := range map[string]string{"kv4": "kv", "redis5": "redis"} {
+		src := retired(t, file)
+		m := machineIn(t, src, 12)
+		upgrade, err := EncodeUpgrade(sha256.Sum256(src.Text), NewestLanguage)
+		plan, planErr := EncodeUpgradePlan(NewestLanguage)
+		for _, command := range [][]byte{must(t, upgrade, err), must(t, plan, planErr)} {
+			if f := m.Admit(command); f == nil || !strings.HasSuffix(f.Message, "script push "+name) {
+				t.Errorf("%s: got %v, want the advice to push", file, f)
+			}
 		}
 	}
 }

@@ -41,6 +41,8 @@ func TestNilNeverWidensOrDeletes(t *testing.T) {
 		{`return m:rank(1, { by = "i", prefix = { "tea", missing } })`, inPrefix, "3"},
 		{`local p = { "tea" } p[2] = missing return m:first { by = "i", prefix = p }`, inPrefix, "3"},
 		{`local p = { "tea" } table.insert(p, missing) m:page { by = "i", prefix = p }`, inPrefix, "3"},
+		{`local p = {} p[2] = missing p[1] = "tea" m:remove { by = "i", prefix = p }`, inPrefix, "0"},
+		{`m:remove { by = "i", prefix = { [1] = "tea", [2] = missing } }`, inPrefix, "0"},
 		{`m:remove { by = "i", prefix = { "tea", missing } }`, inPrefix, "0"},
 		{`m:remove { by = "i", prefix = missing, limit = 9 }`, "prefix is nil", "0"},
 		{`m:remove { to = missing }`, "to is nil", "0"},
@@ -96,11 +98,12 @@ func TestAbsentBoundsOfReadsAndExplicitRemovalsAreLegal(t *testing.T) {
 	}
 }
 
-func TestAllIsAnOptionOfRemoveAlone(t *testing.T) {
+func TestWrongOptionsOfARangeAreNamed(t *testing.T) {
 	for body, want := range map[string]string{
-		`m:remove { all = true, to = 1 }`: "cannot go with to",
-		`m:remove { all = false }`:        "has no bound",
-		`m:keys { all = true }`:           "no option 'all'",
+		`m:remove { all = true, to = 1 }`:             "cannot go with to",
+		`m:remove { all = false }`:                    "has no bound",
+		`m:keys { by = "i", prefix = { json.null } }`: "the prefix has null for shop",
+		`m:keys { all = true }`:                       "no option 'all'",
 	} {
 		if got, _ := runOnOrders(t, NewestLanguage, body); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", body, got, want)
@@ -109,6 +112,7 @@ func TestAllIsAnOptionOfRemoveAlone(t *testing.T) {
 }
 
 func TestCommandThatReturnsAMessageHasFailed(t *testing.T) {
+	const noMessage = "run has returned an error without a message"
 	failure := func(code, message string) string {
 		return (&core.Failure{Code: code, Message: message}).Error()
 	}
@@ -118,6 +122,8 @@ func TestCommandThatReturnsAMessageHasFailed(t *testing.T) {
 		`return (function() return nil, "no funds" end)()`: failure("failed", "no funds"),
 		`return nil, { message = "no funds" }`:             failure("failed", "no funds"),
 		`return pcall(fail, "no_funds", "3 are missing")`:  failure("no_funds", "3 are missing"),
+		`return nil, { code = "no_funds" }`:                failure("no_funds", noMessage),
+		`return nil, { error = "no funds" }`:               failure("failed", noMessage),
 		`return pcall(error, "no funds", 0)`:               failure("failed", "no funds"),
 	} {
 		if got, rows := runOnOrders(t, NewestLanguage, "m:delete(1) "+body); got != want || rows != "3" {
@@ -129,7 +135,7 @@ func TestCommandThatReturnsAMessageHasFailed(t *testing.T) {
 	}
 	for body, want := range map[string]string{
 		`return nil`: "<nil>", `return false`: "false", `return false, 0`: "false",
-		`return 0, "text"`: "0", `return nil, { 1 }`: "<nil>",
+		`return 0, "text"`: "0",
 		`local _ = (function() return nil, "earlier" end)()`:            "<nil>",
 		`local _ = (function() return nil, "earlier" end)() return nil`: "<nil>",
 	} {

@@ -36,6 +36,11 @@ func (s *interpreter) checkNoNil(f *lua.Frame, t *lua.Table, method string) {
 // lua.Rules.WrittenNils, it only warns.
 func (s *interpreter) checkPrefix(f *lua.Frame, t *lua.Table, x *script.Index, method string) {
 	n := t.Len()
+	for i := 0; i < n && s.Rules.WrittenNils; i++ {
+		if t.Index(i+1) == s.null {
+			f.Raisef("%s: the prefix has null for %s; give it a value", method, x.Fields[i])
+		}
+	}
 	switch {
 	case !t.EndsInNil() || n == len(x.Fields):
 	case s.Rules.WrittenNils:

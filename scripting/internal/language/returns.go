@@ -6,27 +6,31 @@ import (
 )
 
 // returnedFailure returns the failure of a function whose first result was nil or false, if its
-// second result is a message; see lua.Rules.FailingReturns. A table with the field message, as
-// pcall returns it, keeps its code.
+// second result is a message or a table; see lua.Rules.FailingReturns. A table may have the fields
+// code and message, as that of pcall does. A query has nothing to undo, so it returns its nil.
 func (s *interpreter) returnedFailure() (_ core.Result, ok bool) {
-	if !s.Rules.FailingReturns || s.kind == script.Query {
+	if !s.Rules.FailingReturns || s.kind == script.Query && !s.isRoute {
 		return core.Result{}, false
 	}
-	second, code := s.vm.SecondResult(), script.Returned
-	message := second
-	if t := second.Table(); t != nil {
+	second := s.vm.SecondResult()
+	code, message := script.Returned, s.function+" has returned an error without a message"
+	switch t := second.Table(); {
+	case second.IsString():
+		message = second.Text()
+	case t == nil:
+		return core.Result{}, false
+	default:
 		if c := t.Field("code"); c.IsString() && script.IsCode(c.Text()) {
 			code = c.Text()
 		}
-		message = t.Field("message")
+		if m := t.Field("message"); m.IsString() {
+			message = m.Text()
+		}
 	}
-	if !message.IsString() {
-		return core.Result{}, false
-	}
-	result := script.Failed(code, message.Text())
+	result := script.Failed(code, message)
 	if r, ok := (blamer{s}).find(second); ok {
 		return blamer{s}.refused(r, result.Failure), true
 	}
-	s.Choose(result.Failure.Code)
+	s.Choose(code)
 	return result, true
 }

@@ -126,7 +126,7 @@ func packedRedis(t *testing.T, path string) scripting.Source {
 
 // withSecondRedis runs a test against the version of the machine whose clients wait at their node.
 func withSecondRedis(t *testing.T, test func(n *node)) {
-	with(t, secondRedis(t), scripting.NewestLanguage, test)
+	with(t, secondRedis(t), 12, test) // the last language that runs it
 }
 
 // push replaces the script.

@@ -70,7 +70,7 @@ func newCreate(env connect.Env) *cli.Command {
 			}
 			var hasServices bool
 			if err == nil {
-				hasServices, err = readScript(&m, c.String("script"), o.Err)
+				hasServices, err = readScript(c.Context, o, &m, c.String("script"))
 			}
 			if err != nil {
 				return err
@@ -152,7 +152,7 @@ func checkReplicas(c *cli.Context) error {
 
 // readScript reads the script of a new machine, and checks that it loads.
 func readScript(
-	m *client.NewMachine, path string, warnings io.Writer,
+	ctx context.Context, o connect.Options, m *client.NewMachine, path string,
 ) (hasServices bool, _ error) {
 	if path == "" {
 		return false, exit.Usagef("create needs --script: a Lua file, kv or redis; or --like")
@@ -161,14 +161,15 @@ func readScript(
 	if err != nil {
 		return false, err
 	}
-	if err := scriptfile.Vet(src, scripting.NewestLanguage); err != nil {
+	language := o.ScriptLanguage(ctx)
+	if err := scriptfile.Vet(src, language); err != nil {
 		return false, err
 	}
-	loaded, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
+	loaded, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
 	if err != nil {
 		return false, exit.Mark(err, exit.ErrRefused)
 	}
-	scriptfile.Warn(warnings, src, scripting.NewestLanguage)
+	scriptfile.Warn(o.Err, src, language)
 	m.Script, m.File = src.Text, src.Name
 	outbox, _ := loaded.Outbox()
 	return len(outbox.Services) > 0, loaded.Close()

@@ -48,7 +48,10 @@ func (p *pushing) run(ctx context.Context, o PushOptions, r *rollout) error {
 	p.rollout, p.hash = r, hashOf(p.src)
 	p.nodes = fleet.Once(func() ([]diagnose.Node, error) { return o.AskAll(ctx) })
 	p.archive = newArchive(o.Options, r)
-	p.language = cmp.Or(o.Language, scripting.NewestLanguage)
+	p.language = o.Language
+	if p.language == 0 {
+		p.language = o.ScriptLanguage(ctx)
+	}
 	return r.run(ctx, o.Options, func() (_ operation, err error) {
 		if p.outline, err = outlineOf(p.src, p.language); err != nil {
 			return nil, exit.Mark(err, exit.ErrRefused)

@@ -211,8 +211,8 @@ func (r *rollout) runByName(
 }
 
 func (r *rollout) printInstalled(o connect.Options, installed answer) error {
-	if _, ok := r.operation.(*upgrading); ok {
-		return printUpgraded(o, installed)
+	if u, ok := r.operation.(*upgrading); ok {
+		return printUpgraded(o, installed, u.language)
 	}
 	return printInstalled(o, installed)
 }

@@ -118,9 +118,9 @@ func TestScriptCommands(t *testing.T) {
 		{"no history", []string{"rollback"}, map[string]*core.Failure{"@rollback": failure("no_history")},
 			rollbackCalls, connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_history","message":"why"}` + "\n"}},
-		{"upgrade", []string{"upgrade"}, nil, "@script @script @upgrade", connecttest.Outcome{
-			Out: "OK version=2 hash=22ff index=9 language=12\n"}},
-		{"plan of an upgrade", []string{"upgrade", "--plan"}, nil, "@script @upgrade(plan)",
+		{"upgrade", []string{"upgrade"}, nil, "@script @trial @script @upgrade", connecttest.Outcome{
+			Out: "OK version=2 hash=22ff index=9 language=13\n"}},
+		{"plan of an upgrade", []string{"upgrade", "--plan"}, nil, "@script @trial @upgrade(plan)",
 			connecttest.Outcome{Out: report}},
 		{"bad script", []string{"push", bad}, nil, "", connecttest.Outcome{Code: exit.Refused,
 			Out: `{"error":"refused","message":"next.lua:1: syntax error near the end of the file"}` +
@@ -220,7 +220,7 @@ func TestMissingFileIsUsage(t *testing.T) {
 }
 
 func TestRefusalOfAVersionHasARemedyIfTheDefaultMachineRuns(t *testing.T) {
-	const remedy = "set version = 5 in next.lua"
+	const remedy = "set version = 6 in next.lua"
 	own := script(t, `return { name = "kv", version = 2, commands = { f = function() end } }`)
 	builtIn := fmt.Sprintf("%x", sha256.Sum256(scripting.NewestKV().Text))
 	for _, hash := range []string{builtIn, hash1} {

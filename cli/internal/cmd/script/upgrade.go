@@ -44,8 +44,7 @@ func sourceOf(running answer) scripting.Source {
 	return scripting.Source{Name: fmt.Sprint(running["name"]) + ".lua", Text: []byte(text)}
 }
 
-func printUpgraded(o connect.Options, a answer) error {
-	const language = scripting.NewestLanguage
+func printUpgraded(o connect.Options, a answer, language uint32) error {
 	if o.JSON {
 		fields := map[string]any{"name": a["name"], "version": a["version"], "hash": a["hash"],
 			"index": a["index"], "language": language}

@@ -12,6 +12,8 @@ import (
 
 // upgrading is the operation of an upgrade. The machines may run different scripts.
 type upgrading struct {
+	language uint32 // the newest that the cluster has
+
 	mu       sync.Mutex
 	warnings map[any]string // of the source, by its hash
 }
@@ -20,12 +22,12 @@ type upgrading struct {
 // Plan, tries that.
 func upgrade(ctx context.Context, o UpgradeOptions, r *rollout) error {
 	r.isPlan, r.needsScript = o.Plan, true
-	u := &upgrading{warnings: map[any]string{}}
+	u := &upgrading{language: o.ScriptLanguage(ctx), warnings: map[any]string{}}
 	return r.run(ctx, o.Options, func() (operation, error) { return u, nil })
 }
 
 func (u *upgrading) isDone(running answer) bool {
-	return running.number("language") >= scripting.NewestLanguage
+	return running.number("language") >= int64(u.language)
 }
 
 func (u *upgrading) nothingToDo(answer) string {
@@ -33,7 +35,10 @@ func (u *upgrading) nothingToDo(answer) string {
 }
 
 func (u *upgrading) check(ctx context.Context, c *change, _ *fleet.Machine, running answer) error {
-	c.src, c.language = sourceOf(running), scripting.NewestLanguage
+	c.src, c.language = sourceOf(running), u.language
+	if f := scripting.RefuseUpgrade(c.src, c.language); f != nil {
+		return &refusal{f}
+	}
 	if err := scripting.Vet(c.src, c.language); err != nil {
 		return &refusal{&core.Failure{Code: scripting.Refused, Message: "the script has errors in the " +
 			"new version of the language; push a version without them:\n" + err.Error()}}
@@ -48,7 +53,7 @@ func (u *upgrading) check(ctx context.Context, c *change, _ *fleet.Machine, runn
 func (u *upgrading) plan(
 	ctx context.Context, c *change, _ *fleet.Machine, _ answer,
 ) (answer, error) {
-	data, err := scripting.EncodeUpgradePlan(scripting.NewestLanguage)
+	data, err := scripting.EncodeUpgradePlan(u.language)
 	return c.try(ctx, data, err)
 }
 
@@ -74,12 +79,12 @@ func (u *upgrading) apply(ctx context.Context, c *change) (answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := scripting.EncodeUpgrade(from, scripting.NewestLanguage)
+	data, err := scripting.EncodeUpgrade(from, u.language)
 	installed, err := c.command(ctx, data, err)
 	if err != nil {
 		return nil, &refusal{err}
 	}
-	installed["language"] = uint32(scripting.NewestLanguage)
+	installed["language"] = u.language
 	return installed, nil
 }
 

@@ -17,10 +17,10 @@ func TestNoFalseComfort(t *testing.T) {
 		code                            exit.Code
 		text                            string
 	}{
-		{put, "", `{"put", "a"}`, "", exit.OK, "language=12"},
+		{put, "", `{"put", "a"}`, "", exit.OK, "language=13"},
 		{`c = function() end`, "", "", "--language 5", exit.OK, "language=5"},
 		{put, "", `{"put", "a"}`, "--language 5", exit.Failed, "--language 5 --faults none"},
-		{put, "", "", "--language 13", exit.Usage, "--language must be from 5 to 12, got 13"},
+		{put, "", "", "--language 14", exit.Usage, "--language must be from 5 to 13, got 14"},
 		{put, `now = function() return ctx.now() end`, "", "", exit.OK, "0 failed"},
 		{put, `q = function(k) return k .. "" end`, "", "", exit.OK, "warning: with generated arguments"},
 		{put, "", `{"put", "a"}, {"put", {}}`, "", exit.Failed, `t.call("put", {}): error: m.lua:2:`},

@@ -64,7 +64,7 @@ func TestTest(t *testing.T) {
 		{old + " --language 5 --random 5", exit.Usage, "ok    " + old + ": 1 of 1 tests\nskip  " + old +
 			": random: there is no workload\n", "--random needs a workload"},
 		{old + " --language 5 --coverage", exit.Usage, "", "--coverage needs a --language above 5"},
-		{old + " --language 4", exit.Usage, "", "--language must be from 5 to 12, got 4"},
+		{old + " --language 4", exit.Usage, "", "--language must be from 5 to 13, got 4"},
 		{good + " --run [", exit.Usage, "", "--run: error parsing regexp"},
 		{good + " --random -1", exit.Usage, "", "--random must be from 0 to 1000000, got -1"},
 		{good + " --output xml", exit.Usage, "", "--output must be table or json, got \"xml\""},

@@ -40,7 +40,7 @@ var formats = map[string]int{
 
 	// What the log means.
 	"feature_level": int(core.NewestFeatureLevel()), "language": scripting.NewestLanguage,
-	"libraries": 2, "kv": 4, "redis": 5,
+	"libraries": 2, "kv": 5, "redis": 6,
 }
 
 // Options are the options of the command.
