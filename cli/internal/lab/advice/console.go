@@ -110,8 +110,9 @@ func (c *console) run(line []string) (string, error) {
 	if root == nil {
 		return "", fmt.Errorf("there is no program %s", line[0])
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
+	ctx, interrupt := context.WithCancel(context.Background()) // a deadline would replace --timeout
+	defer interrupt()
+	defer time.AfterFunc(patience, interrupt).Stop()
 	code := program.Run(ctx, env.Streams, root, line)
 	if ctx.Err() != nil {
 		return out.String(), errEndless
