@@ -308,12 +308,13 @@ func (v *View) weakened(own []Finding) (list []Finding) {
 
 // adviseOnAbsence adds the remedies for a replica that takes no part in its machine.
 func (v *View) adviseOnAbsence(f *Finding, m *machine, id core.NodeID) {
-	isVacant := !v.isMember(id) && m.Leader != nil
+	isVacant := !v.isMember(id) && m.Leader != nil && v.isLed()
 	if isVacant && !v.hasRoomFor(m) {
 		f.advise(addNode())
 		return
 	}
-	if !v.isMember(id) && m.Tolerance() < 0 { // no replica is rebuilt without a majority
+	// No replica is rebuilt, and no node added, without a majority of the machine and of the cluster.
+	if !v.isMember(id) && (m.Tolerance() < 0 || !v.isLed()) {
 		f.advise(seeOthers())
 		return
 	}

@@ -105,6 +105,12 @@ func TestReplicaOfARemovedNodeMayNeedAnotherNode(t *testing.T) {
 	wantText(t, afterRemoval(), "replica_fails", "cluster why again", "if this persists", "a new host")
 }
 
+func TestNoNodeIsAddedForAReplicaWhileTheClusterHasNoLeader(t *testing.T) {
+	h := afterRemoval()
+	leaderless(h.nodes)
+	wantText(t, h, "replica_fails", "does not participate", "!cluster add")
+}
+
 func TestDropWaitsForDeadLearnersBelowLevel8(t *testing.T) {
 	at := func(level core.FeatureLevel) *hosting {
 		h := withDeadLearners(2).atLevel(level)
