@@ -58,7 +58,7 @@ func TestUpgradeLeavesAMachineWithoutALeaderForLater(t *testing.T) {
 // TestScriptsChangeBeforeClusterUpgrade: a cluster that can still go back to the last release takes
 // scripts, in the language of that release.
 func TestScriptsChangeBeforeClusterUpgrade(t *testing.T) {
-	three := whole.Part{Name: "three nodes", Setup: func(w *whole.World, _ *rand.Rand) {
+	three := whole.Part{Name: "three-nodes", Prepare: func(w *whole.World) {
 		w.Options = whole.Options{Nodes: 3, Seed: 1}
 	}}
 	plan := whole.Plan{Seed: 1, Parts: []whole.Part{three}}
