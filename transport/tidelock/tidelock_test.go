@@ -106,9 +106,9 @@ func TestErrorsSayWhetherTheCommandWasCarriedOut(t *testing.T) {
 func TestNodeTakesStructsAndWhatItTookBefore(t *testing.T) {
 	t.Parallel()
 	n, ctx := servertest.Start(t, script).Node(1), patient(t)
-	for _, v := range []any{struct{ A int }{1}, map[string]any{"A": 1, "B": nil}} {
+	for nulls, v := range []any{struct{ A int }{1}, map[string]any{"A": 1, "B": nil}} {
 		got, err := n.Call(ctx, "put", "k", v)
-		if m, _ := got.(map[string]any); len(m) != 1 || m["A"] != int64(1) {
+		if m, _ := got.(map[string]any); len(m) != 1+nulls || m["A"] != int64(1) {
 			t.Errorf("%v: got %v, %v", v, got, err)
 		}
 	}
