@@ -108,7 +108,7 @@ func TestReplicaOfARemovedNodeMayNeedAnotherNode(t *testing.T) {
 func TestNoNodeIsAddedForAReplicaWhileTheClusterHasNoLeader(t *testing.T) {
 	h := afterRemoval()
 	leaderless(h.nodes)
-	wantText(t, h, "replica_fails", "does not participate", "!cluster add")
+	wantText(t, h, "replica_fails", "does not participate", "!a new host")
 }
 
 func TestDropWaitsForDeadLearnersBelowLevel8(t *testing.T) {
