@@ -13,21 +13,17 @@ import (
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-const (
-	// maxQuickBytes is the size of the largest script that a leader waits for Vet to read. Vet takes
-	// up to 3 ms for a KiB, and the leader sends no heartbeats meanwhile.
-	maxQuickBytes = 16 << 10
-	// maxVerdicts limits verdictRegistry.
-	maxVerdicts = 64
-)
+// maxVerdicts limits each generation of verdictRegistry.
+const maxVerdicts = 64
 
 // verdictRegistry has the last results of Vet for all machines, since a push sends its script
 // several times, and perhaps to thousands of them.
 var verdictRegistry verdicts
 
+// verdicts has two generations, so that Admit still finds the verdict that IsVetting has just seen.
 type verdicts struct {
-	mu  sync.Mutex
-	all map[verdictKey]*verdict
+	mu           sync.Mutex
+	newer, older map[verdictKey]*verdict
 }
 
 type verdictKey struct {
@@ -39,17 +35,16 @@ type verdictKey struct {
 // verdict is the result of Vet for a script.
 type verdict struct {
 	refusal func() error // waits for the result
-	isQuick bool
 
 	isStarted, isDone atomic.Bool // by IsVetting
 }
 
-// IsVetting reports whether Admit would have to wait for Vet to read a large script. It then lets
-// that run in the background, so a leader should answer that it is busy. It may be called from any
-// goroutine.
+// IsVetting reports whether Admit would have to wait for Vet. It then lets that run in the
+// background, so a leader should answer that it is busy: it sends no heartbeats while it waits, and
+// the size of a script does not bound the time. It may be called from any goroutine.
 func (m *Machine) IsVetting(command []byte) bool {
 	v := verdictOn(m.installed.Load(), command)
-	if v == nil || v.isQuick || v.isDone.Load() {
+	if v == nil || v.isDone.Load() {
 		return false
 	}
 	if !v.isStarted.Swap(true) {
@@ -98,16 +93,17 @@ func (r *verdicts) find(src Source, language uint32) *verdict {
 	key := verdictKey{src.Name, sha256.Sum256(src.Text), language}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if v := r.all[key]; v != nil {
+	if v := r.newer[key]; v != nil {
 		return v
 	}
-	if r.all == nil || len(r.all) == maxVerdicts {
-		r.all = map[verdictKey]*verdict{}
+	v := r.older[key]
+	if v == nil {
+		src.Text = bytes.Clone(src.Text) // it may be a part of the command
+		v = &verdict{refusal: sync.OnceValue(func() error { return Vet(src, language) })}
 	}
-	src.Text = bytes.Clone(src.Text) // it may be a part of the command
-	r.all[key] = &verdict{
-		refusal: sync.OnceValue(func() error { return Vet(src, language) }),
-		isQuick: len(src.Text) <= maxQuickBytes,
+	if r.newer == nil || len(r.newer) == maxVerdicts {
+		r.newer, r.older = map[verdictKey]*verdict{}, r.newer
 	}
-	return r.all[key]
+	r.newer[key] = v
+	return v
 }

@@ -128,18 +128,19 @@ func TestLeaderRefusesAMistakeThatApplyAccepts(t *testing.T) {
 	check(false, "plan of a rollback")(EncodeRollbackPlan([]Earlier{earlier}, false))
 }
 
-func TestLargeScriptIsVettedBesideTheLeader(t *testing.T) {
+func TestScriptIsVettedBesideTheLeader(t *testing.T) {
 	w := newWarned(t, 13, string(vetted(1, "").Text))
-	small := vetted(2, "m:remove {}")
-	large := vetted(2, "m:remove {} --"+t.TempDir()+strings.Repeat("-", 1<<16)+"\n")
+	unseen := func() []byte { // all machines share the verdicts
+		push, _ := EncodePush(vetted(2, "m:remove {} --"+t.TempDir()+"\n"), scriptOf(w).Hash)
+		return push
+	}
+	if w.Admit(unseen()) == nil {
+		t.Error("Admit has not waited for the verdict")
+	}
+	push := unseen()
 	synctest.Test(t, func(t *testing.T) {
-		push, _ := EncodePush(small, scriptOf(w).Hash)
-		if w.IsVetting(push) {
-			t.Error("a small script has to wait")
-		}
-		push, _ = EncodePush(large, scriptOf(w).Hash)
 		if !w.IsVetting(push) {
-			t.Error("a large script does not wait")
+			t.Error("the leader would wait for the checker")
 		}
 		synctest.Wait()
 		if w.IsVetting(push) || w.Admit(push) == nil {
