@@ -195,3 +195,11 @@ func TestAllowThatNowGuardsQueriesIsNoted(t *testing.T) {
 		}
 	}
 }
+
+func TestLibraryThroughAnotherNameOfRequireHasAKey(t *testing.T) {
+	for _, draw := range []string{`r("math").random(100)`, `require("ma" .. "th").random(100)`} {
+		l := seededIn(t, Source{Name: "x.lua", Text: fmt.Appendf(nil, `local r = require
+return { name = "x", version = 1, commands = { f = function() return %s > 0 end } }`, draw)}, 13, 1)
+		l.want(encode(t, "f"), "true")
+	}
+}
