@@ -45,6 +45,20 @@ func TestBadScriptStopsOnlyTheNodeThatWouldInstallIt(t *testing.T) {
 	}
 }
 
+func TestRestartDoesNotVetTheScript(t *testing.T) {
+	t.Parallel()
+	c := aloneWith(t.TempDir(), "lua")
+	c.Machine = badScripts(t)["entry-as-key"]
+	c = must(c.complete())
+	if c.withFirstScript(c.defersVetting()).badScript == nil {
+		t.Error("a node without data has not vetted its script")
+	}
+	live(t, c.Dir, "lua", "incr", false)
+	if err := c.withFirstScript(c.defersVetting()).badScript; err != nil {
+		t.Errorf("with a log: got %v", err)
+	}
+}
+
 func TestNodeWithPeersAndABadScriptFollowsButFoundsNothing(t *testing.T) {
 	t.Parallel()
 	bad := badScripts(t)["entry-as-key"]

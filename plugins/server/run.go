@@ -47,7 +47,7 @@ func run(ctx context.Context, c Config, started func(core.Host, string)) error {
 	if err := cmp.Or(checkPlugins(c), c.checkListeners()); err != nil {
 		return err
 	}
-	c = c.withFirstScript()
+	c = c.withFirstScript(c.defersVetting())
 	if err := c.judgeScript(c.mayFound() && len(c.Peers) == 0); err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func checkPlugins(c Config) error {
 	if err != nil {
 		return err
 	}
-	return closeAll(nil, machine)
+	return machine.Close()
 }
 
 // env returns what plugins get from the node; the directory is that of the store.
