@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/fstest"
 	"testing/synctest"
+	"time"
 
 	. "github.com/tidelock-raft/tidelock/scripting"
 )
@@ -161,12 +162,19 @@ func TestReturnThatNowFailsIsNoted(t *testing.T) {
 		`return nil, 1`:                                      false,
 		`return true, "yes"`:                                 false,
 		`return query(k)`:                                    false,
-		`return k, n`:                                        false,
+		`return k, n`:                                        true,
+		`return m:has(k), n`:                                 true,
+		`local r = m:get(k) return r.ok, r.reason`:           true,
+		`return nil, { k }`:                                  true,
+		`return k, m:has(k)`:                                 false,
+		`return m:len(), n`:                                  false,
+		`return k or 0, n`:                                   false,
+		`local t = {} return t, n`:                           false,
 		`return (pcall(query, k))`:                           false,
 	} {
 		src := vetted(2, body)
 		notes := Notes(src, NewestLanguage)
-		if (len(notes) == 1 && notes[0].Line == 3) != isNoted || Notes(src, 12) != nil ||
+		if (len(notes) == 1 && notes[0].Line == 3) != isNoted || len(Notes(src, 12)) != len(notes) ||
 			Check(src) != nil {
 			t.Errorf("%s: got %v and %v", body, notes, Check(src))
 		}
@@ -182,9 +190,9 @@ func TestReturnThatNowFailsIsNoted(t *testing.T) {
 func TestAllowThatNowGuardsQueriesIsNoted(t *testing.T) {
 	const text = `return { name = "x", version = %d, commands = { f = function() end },
   allow = function(user, name) return name == %q end, queries = { q = function() end } }`
-	for name, want := range map[string]int{"f": 1, "q": 0} {
+	for _, name := range []string{"f", "q"} {
 		src := Source{Name: "x.lua", Text: fmt.Appendf(nil, text, 2, name)}
-		if notes := Notes(src, NewestLanguage); len(notes) != want || want > 0 && notes[0].Line != 2 {
+		if notes := Notes(src, NewestLanguage); len(notes) != 1 || notes[0].Line != 2 {
 			t.Errorf("%s: got %v", name, notes)
 		}
 		for _, language := range []uint32{12, 13} {
@@ -196,10 +204,82 @@ func TestAllowThatNowGuardsQueriesIsNoted(t *testing.T) {
 	}
 }
 
+func TestNotes(t *testing.T) {
+	const text = `local m = state.map("m", { indexes = { by = { "a", "b" } } })
+local function refuse() return { status = 409 } end
+%s
+local function f(a, b) %s end
+return { name = "x", version = 1, %s }`
+	const (
+		command = "commands = { f = f }"
+		query   = "commands = { c = function() end }, queries = { f = f }"
+		get     = `routes = { ["GET /a"] = f }`
+		hook    = `routes = { ["POST /a"] = { webhook = "w", run = f } }`
+	)
+	for _, c := range []struct{ as, comment, body, want string }{
+		{get, "", `return nil, "no"`, "failing-return"},
+		{query, "", `return nil, "no"`, ""},
+		{command, "---@param b? integer", `return a, b`, ""},
+		{command, "---@param a string", `return a, b`, ""},
+		{command, "---@param a? string", `return a, b`, "failing-return"},
+		{query, "", `return m:range { by = "by", prefix = { a, b } }`, "untyped-bound"},
+		{query, "", `return m:range { by = "by", prefix = { a, 1 } }`, ""},
+		{query, "", `return m:range { from = a, limit = b }`, ""},
+		{command, "", `m:remove { to = a }`, "untyped-bound"},
+		{command, "", `m:get(a) local o = { to = a } o.limit = 5 m:remove(o)`, "untyped-bound"},
+		{command, "---@param a integer", `m:remove { to = a }`, ""},
+		{command, "", `if a then m:remove { to = a } end`, ""},
+		{command, "", `a = a or 0 m:remove { to = a }`, ""},
+		{command, "", `m:set(a, b)`, ""},
+		{hook, "", `return { status = 300 }`, "undone-webhook"},
+		{hook, "", `return refuse()`, "undone-webhook"},
+		{hook, "", `return { status = 299 }`, ""},
+		{get, "", `return { status = 404 }`, ""},
+	} {
+		src := Source{Name: "x.lua", Text: fmt.Appendf(nil, text, c.comment, c.body, c.as)}
+		var got string
+		for _, note := range Notes(src, NewestLanguage) {
+			got += note.Name()
+		}
+		if _, err := New(src, Config{Language: NewestLanguage}); err != nil || got != c.want {
+			t.Errorf("%s %s: got %q, %v, want %q", c.comment, c.body, got, err, c.want)
+		}
+	}
+}
+
 func TestLibraryThroughAnotherNameOfRequireHasAKey(t *testing.T) {
 	for _, draw := range []string{`r("math").random(100)`, `require("ma" .. "th").random(100)`} {
 		l := seededIn(t, Source{Name: "x.lua", Text: fmt.Appendf(nil, `local r = require
 return { name = "x", version = 1, commands = { f = function() return %s > 0 end } }`, draw)}, 13, 1)
 		l.want(encode(t, "f"), "true")
+	}
+}
+
+// TestCheckerIsNearLinear checks scripts of 200 KiB, for which a quadratic rule needs minutes.
+func TestCheckerIsNearLinear(t *testing.T) {
+	const text = `local m = state.map("m")
+local function g(k) %s end
+---@param n? integer
+local function f(k, n) %s end
+return { name = "x", version = 1, commands = { f = f } }`
+	many := func(part string) string { return strings.Repeat(part, 100<<10/len(part)) }
+	for name, c := range map[string]struct{ g, f string }{
+		"repeated-key": {"", "return {" + many("a=1,") + many("a=1,") + "}"},
+		"lost-change":  {"", "local r = m:get(k) " + many("r.a=1 ") + many("if r.a then end ")},
+		"entry-as-key": {"", many("m:set(ctx.index(),k) ") + many("m:get(k) ")},
+		"optional-nil": {"", many("do local c=n end ") + many("m:remove{to=n} ")},
+		"untyped":      {"", many("m:get(k) ") + many("m:remove{to=k} ")},
+		"returns":      {many("do return k end "), many("do return g(k) end ")},
+	} {
+		src, began := Source{Name: "x.lua", Text: fmt.Appendf(nil, text, c.g, c.f)}, time.Now()
+		for _, f := range append(Check(src), Notes(src, NewestLanguage)...) {
+			if f.Name() == "" {
+				t.Fatalf("%s: %v", name, f.ScriptError)
+			}
+		}
+		t.Log(name, time.Since(began))
+		if took := time.Since(began); took > time.Minute/2 {
+			t.Errorf("%s: took %v", name, took)
+		}
 	}
 }

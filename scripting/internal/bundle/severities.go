@@ -71,6 +71,8 @@ var Severities = map[string]Severity{
 
 	"failing-return": Note,
 	"guarded-query":  Note,
+	"undone-webhook": Note,
+	"untyped-bound":  Note,
 
 	"dropped-nulls":   Deleted,
 	"kept-delivery":   Deleted,

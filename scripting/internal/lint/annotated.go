@@ -16,6 +16,7 @@ var typeComment = quote.Pattern(`(?:^|\s)---\s*@type\s+(.*)`)
 
 // signature has the types in the comment of a function. Those that no rule can use are nil.
 type signature struct {
+	texts      []string // the types of the parameters, as they are written
 	parameters []*declared
 	result     *declared
 }
@@ -63,7 +64,7 @@ func (w *flow) signatureOf(f *frame) signature {
 		f.comments.AnnotateWith(w.types.all.Names, &fn) // checkTypes reports the problems
 	}
 	for _, a := range fn.Annotations {
-		g.parameters = append(g.parameters, w.usable(a.Type))
+		g.parameters, g.texts = append(g.parameters, w.usable(a.Type)), append(g.texts, a.Type)
 	}
 	g.result = w.usable(fn.Result.Type)
 	w.signatures[f.expr] = g

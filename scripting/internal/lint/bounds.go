@@ -56,9 +56,8 @@ func (w *flow) checkBounds(c *call) {
 		return
 	}
 	fails := c.builtin.ShortName() + " fails if "
-	isRemoval := c.name() == "map:remove" || c.name() == "map:remove_value"
 	for _, f := range options.Fields {
-		if name := textOf(f.Key); isRemoval && slices.Contains(lua.RangeOptions[:], name) {
+		if name := textOf(f.Key); c.isRemoval() && slices.Contains(lua.RangeOptions[:], name) {
 			w.checkNil(claim{c.in.tree, f.Value, "nil"}, f.Value, fails+name+" is nil",
 				"set the option only if there is a value")
 		}
@@ -69,6 +68,10 @@ func (w *flow) checkBounds(c *call) {
 				"add a value to the prefix only if there is one")
 		}
 	}
+}
+
+func (c *call) isRemoval() bool {
+	return c.name() == "map:remove" || c.name() == "map:remove_value"
 }
 
 // checkNil rejects an expression that is meant to be nil at times, and reports whether it has.
@@ -116,11 +119,23 @@ func (c *checker) isOptionalArgument(t *tree, use ast.Expr) bool {
 		e, field = get.Object, textOf(get.Key)
 	}
 	v := t.variableOf(t.original(e))
-	if v == nil || v.isAssigned {
+	if v == nil || v.isAssigned || !c.isOptional(v, field) {
 		return false
 	}
-	mayTest := func(other *ast.IdentExpr) bool { return t.mayTest(other, field, use) }
-	return !slices.ContainsFunc(v.uses, mayTest) && c.isOptional(v, field)
+	tests, ok := c.tests[part{v, field}]
+	if !ok {
+		for _, other := range v.uses {
+			tests = t.appendTests(tests, other, field)
+		}
+		c.tests[part{v, field}] = tests
+	}
+	return !slices.ContainsFunc(tests, func(test ast.Expr) bool { return test != use })
+}
+
+// part is a variable or, if field is not empty, a field of it.
+type part struct {
+	*variable
+	field string
 }
 
 // isCopy reports whether a variable always has the value of the expression in its declaration.
@@ -137,46 +152,61 @@ func (t *tree) original(e ast.Expr) ast.Expr {
 	return e
 }
 
-// mayTest reports whether a use of a variable may notice that it is nil or, if field is not empty,
-// that this field is nil. Only the use that is judged, a table constructor, a return statement and
-// a copy that is used like this are sure not to notice.
-func (t *tree) mayTest(use ast.Expr, field string, judged ast.Expr) bool {
-	if get, ok := t.parent(use).(*ast.AttrGetExpr); ok && field != "" && textOf(get.Key) != "" {
-		return textOf(get.Key) == field && t.mayTest(get, "", judged)
-	}
-	if is[*ast.LocalAssignStmt](t.parent(use)) {
-		for _, v := range t.named {
-			if v.isCopy() && v.value == use {
-				mayTest := func(u *ast.IdentExpr) bool { return t.mayTest(u, field, judged) }
-				return slices.ContainsFunc(v.uses, mayTest)
-			}
+// appendTests appends the expressions by which a use of a variable may notice that it is nil or, if
+// field is not empty, that this field is nil. Only a table constructor, a return statement and a
+// copy that is used like this are sure not to notice.
+func (t *tree) appendTests(tests []ast.Expr, use ast.Expr, field string) []ast.Expr {
+	get, isIndexed := t.parent(use).(*ast.AttrGetExpr)
+	switch v := t.copies[use]; {
+	case isIndexed && field != "" && textOf(get.Key) != "":
+		if textOf(get.Key) == field {
+			return t.appendTests(tests, get, "")
 		}
+	case v.isCopy():
+		for _, u := range v.uses {
+			tests = t.appendTests(tests, u, field)
+		}
+	case !is[*ast.TableExpr](t.parent(use)) && !is[*ast.ReturnStmt](t.parent(use)):
+		return append(tests, use)
 	}
-	return use != judged && !is[*ast.TableExpr](t.parent(use)) && !is[*ast.ReturnStmt](t.parent(use))
+	return tests
 }
 
 // isOptional reports whether a variable is a parameter of a command or a query whose type, or that
 // of a field, is optional.
 func (c *checker) isOptional(v *variable, field string) bool {
+	text := c.declaredType(v)
+	if text == "" {
+		return false
+	}
+	declared := c.types.all.Names.OrAny(text)
+	if field != "" {
+		declared = declared.Field(field)
+	}
+	return declared != nil && declared.IsOptional() && declared.String() != "any"
+}
+
+// declaredType returns the type of a parameter of a command or a query, or an empty string.
+func (c *checker) declaredType(v *variable) string {
+	if c.parameters != nil {
+		return c.parameters[v]
+	}
+	c.parameters = map[*variable]string{}
 	for _, d := range c.Description.Functions {
 		kind := script.Command
 		if d.IsQuery {
 			kind = script.Query
 		}
 		f, ok := c.find(kind, d.Name)
-		i := slices.Index(f.params[f.expr], v)
-		if !ok || i < 0 {
-			continue
+		for i, p := range f.params[f.expr] {
+			text := d.Declared[p.name]
+			if text == "" && i < len(d.Annotations) {
+				text = d.Annotations[i].Type
+			}
+			if ok && c.parameters[p] == "" {
+				c.parameters[p] = text
+			}
 		}
-		text := d.Declared[v.name]
-		if text == "" && i < len(d.Annotations) {
-			text = d.Annotations[i].Type
-		}
-		declared := c.types.all.Names.OrAny(text)
-		if field != "" {
-			declared = declared.Field(field)
-		}
-		return declared != nil && declared.IsOptional() && declared.String() != "any"
 	}
-	return false
+	return c.parameters[v]
 }

@@ -25,7 +25,7 @@ func changedMeanings(running, next Subject, file string) []*bundle.ScriptError {
 		return nil
 	}
 	w.checkNewArguments(running.Rules)
-	w.checkNotes(&running.Rules)
+	w.checkNotes(running.Rules, next.Rules)
 	if !next.Rules.SiblingOptions {
 		w.checkCounts()
 	}

@@ -33,7 +33,9 @@ type checker struct {
 
 	types      *declarations
 	signatures map[*ast.FunctionExpr]signature
-	callees    int // how many calls calleeOf has followed
+	parameters map[*variable]string // see declaredType
+	tests      map[part][]ast.Expr  // see isOptionalArgument
+	callees    int                  // how many calls calleeOf has followed
 }
 
 // Warnings returns the warnings about a script whose main file has a name, in no order. Comments
@@ -70,6 +72,7 @@ func newChecker(s Subject, file string) *checker {
 	files, _ := bundle.Unbundle(s.Text)
 	c := &checker{
 		Subject: s, types: newDeclarations(files), signatures: map[*ast.FunctionExpr]signature{},
+		tests: map[part][]ast.Expr{},
 	}
 	for i, f := range files {
 		if i > 0 {

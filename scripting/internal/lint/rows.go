@@ -2,6 +2,8 @@ package lint
 
 import (
 	"slices"
+	"sort"
+	"strings"
 
 	"github.com/yuin/gopher-lua/ast"
 
@@ -25,6 +27,7 @@ func (c *checker) checkRows(t *tree, isReadOnly map[*ast.FunctionExpr]bool) {
 			c.doubtIf(isOnlyPrepared(t, v))
 		}
 	}
+	mayBeOnePerEntry := c.onePerEntry(t)
 	for _, node := range t.nodes {
 		if get := t.methodOf(node, "get"); get != nil && pathOf(t, get) != get &&
 			isChanged(t, pathOf(t, get)) {
@@ -38,42 +41,59 @@ func (c *checker) checkRows(t *tree, isReadOnly map[*ast.FunctionExpr]bool) {
 		if isEntryKey(t, call.Args[0]) {
 			c.warn("entry-as-key", t, call.Receiver, "ctx.index() is equal for all commands of an import "+
 				"or a pipeline, so their rows overwrite each other; take the key from a counter")
-			c.doubtIf(c.mayBeOnePerEntry(t, call))
+			c.doubtIf(mayBeOnePerEntry(call))
 		}
 	}
 }
 
-// mayBeOnePerEntry reports whether a call of set may mean to keep one row for each entry: its value
-// is a constant, the script reads the row of the entry first, or only a push or rollback runs it.
-func (c *checker) mayBeOnePerEntry(t *tree, set *ast.FuncCallExpr) bool {
+// onePerEntry returns a function that reports whether a call of set may mean to keep one row for
+// each entry: its value is a constant, the script reads the row of the entry, or only a push or
+// rollback runs it.
+func (c *checker) onePerEntry(t *tree) func(set *ast.FuncCallExpr) bool {
+	var upgrades []function
 	for _, kind := range []script.Kind{script.Migrate, script.Rollback} {
-		if f, ok := c.find(kind, ""); ok && f.tree == t && t.contains(f.expr, set) {
-			return true
+		if f, ok := c.find(kind, ""); ok && f.tree == t {
+			upgrades = append(upgrades, f)
 		}
 	}
-	return is[ast.ConstExpr](set.Args[1]) || slices.ContainsFunc(t.nodes, func(node any) bool {
-		read := t.methodOf(node, "get", "has")
-		return read != nil && t.isSame(read.Receiver, set.Receiver) && isEntryKey(t, argument(read, 0))
-	})
+	isRead := map[string]bool{} // by the spelling of the map
+	for _, node := range t.nodes {
+		if read := t.methodOf(node, "get", "has"); read != nil && isEntryKey(t, argument(read, 0)) {
+			isRead[t.spelling(read.Receiver)] = true
+		}
+	}
+	return func(set *ast.FuncCallExpr) bool {
+		return is[ast.ConstExpr](set.Args[1]) || isRead[t.spelling(set.Receiver)] ||
+			slices.ContainsFunc(upgrades, func(f function) bool { return t.contains(f.expr, set) })
+	}
 }
 
 // isOnlyPrepared reports whether each change of a copy may only prepare a field for a later read,
 // as a default or a conversion does. One that adds to the field is meant to last.
 func isOnlyPrepared(t *tree, v *variable) bool {
-	for i, use := range v.uses {
-		path := pathOf(t, use)
-		if !isChanged(t, path) || isDefaulted(t, path) {
-			continue
-		}
-		isRead := func(later *ast.IdentExpr) bool {
-			return t.isSame(pathOf(t, later), path) && !isChanged(t, pathOf(t, later))
-		}
-		s, ok := t.parent(path).(*ast.AssignStmt)
-		if !ok || !slices.ContainsFunc(v.uses[i+1:], isRead) || addsTo(t, s.Rhs[0], path) {
+	isReadLater := map[string]bool{} // by the spelling of the path
+	for _, use := range slices.Backward(v.uses) {
+		switch path := pathOf(t, use); {
+		case !isChanged(t, path):
+			isReadLater[t.spelling(path)] = true
+		case isDefaulted(t, path):
+		case !is[*ast.AssignStmt](t.parent(path)), !isReadLater[t.spelling(path)],
+			addsTo(t, assignedTo(t, path), path):
 			return false
 		}
 	}
 	return true
+}
+
+// assignedTo returns the expression in the position of a target of an assignment, or nil.
+func assignedTo(t *tree, target ast.Expr) ast.Expr {
+	s := t.parent(target).(*ast.AssignStmt)
+	lo := t.spans[target].lo
+	i := sort.Search(len(s.Lhs), func(i int) bool { return t.spans[s.Lhs[i]].lo >= lo })
+	if i < len(s.Rhs) {
+		return s.Rhs[i]
+	}
+	return nil
 }
 
 // addsTo reports whether a value combines a path with something else.
@@ -89,6 +109,9 @@ func addsTo(t *tree, value, path ast.Expr) bool {
 func (t *tree) isSame(a, b any) bool {
 	return len(t.below(a)) == len(t.below(b)) && slices.Equal(t.shape(a), t.shape(b))
 }
+
+// spelling returns a text that two nodes share if they are written alike.
+func (t *tree) spelling(node any) string { return strings.Join(t.shape(node), "\n") }
 
 // isCopy reports whether a variable holds a value that was read from a collection.
 func isCopy(t *tree, v *variable) bool {
@@ -151,7 +174,7 @@ func pathOf(t *tree, e ast.Expr) ast.Expr {
 // table.insert(list, x).
 func isChanged(t *tree, path ast.Expr) bool {
 	if assignment, ok := t.parent(path).(*ast.AssignStmt); ok {
-		return slices.Contains(assignment.Lhs, path)
+		return t.spans[path].lo >= t.spans[assignment.Lhs[0]].lo // the targets follow the values
 	}
 	call := t.callOf(t.parent(path), "table.insert", "table.remove")
 	return call != nil && argument(call, 0) == path && is[*ast.FuncCallStmt](t.parent(call))
@@ -242,7 +265,7 @@ func (c *checker) readOnly(w *flow) map[*ast.FunctionExpr]bool {
 	all := map[*ast.FunctionExpr]bool{}
 	if w != nil {
 		only := (&typeChecker{flow: w, callers: w.callersOf()}).reachedOnly(slices.Concat(
-			w.framesOf(script.Query, sortedKeys(c.Queries)), w.routeFrames(true),
+			w.framesOf(script.Query, sortedKeys(c.Queries)), w.queryRoutes(),
 			w.framesOf(script.Invariant, []string{""})))
 		for _, f := range w.frames {
 			soFar, isKnown := all[f.expr]

@@ -1,8 +1,6 @@
 package lint
 
 import (
-	"slices"
-
 	"github.com/yuin/gopher-lua/ast"
 )
 
@@ -13,9 +11,8 @@ func (c *checker) checkSyntax(t *tree, node any) {
 		c.warn("late-declaration", t, call.Func, "require within a function; call it at the top of the "+
 			"file, and keep what it returns in a local")
 	}
-	for _, key := range repeatedKeys(node) {
-		c.warn("repeated-key", t, key, "the table has the key %q already; the last one counts", key.Value)
-		c.doubtIf(t.hasOneValue(node.(*ast.TableExpr), key.Value))
+	if table, ok := node.(*ast.TableExpr); ok {
+		c.checkKeys(t, table)
 	}
 	if call := t.callOf(node, "wait"); call != nil && isProtected(t, call) {
 		c.warn("wait-returns", t, call.Func, "wait returns at once within pcall, so nobody waits; call "+
@@ -38,30 +35,26 @@ func (c *checker) checkSyntax(t *tree, node any) {
 	}
 }
 
-// repeatedKeys returns the string keys of a table constructor that it has had before.
-func repeatedKeys(node any) (keys []*ast.StringExpr) {
-	table, ok := node.(*ast.TableExpr)
-	if !ok {
-		return nil
-	}
-	seen := map[string]bool{}
+// checkKeys looks for the string keys of a table constructor that it has had before. Such a key may
+// be right if all its fields have the same expression.
+func (c *checker) checkKeys(t *tree, table *ast.TableExpr) {
+	var repeated []*ast.StringExpr
+	first, differs := map[string]ast.Expr{}, map[string]bool{}
 	for _, field := range table.Fields {
-		if key, ok := field.Key.(*ast.StringExpr); ok {
-			if seen[key.Value] {
-				keys = append(keys, key)
-			}
-			seen[key.Value] = true
+		key, ok := field.Key.(*ast.StringExpr)
+		switch {
+		case !ok:
+		case first[key.Value] == nil:
+			first[key.Value] = field.Value
+		default:
+			repeated = append(repeated, key)
+			differs[key.Value] = differs[key.Value] || !t.isSame(field.Value, first[key.Value])
 		}
 	}
-	return keys
-}
-
-// hasOneValue reports whether all fields of a constructor with a key have the same expression.
-func (t *tree) hasOneValue(table *ast.TableExpr, key string) bool {
-	first := fieldOf(table, key)
-	return !slices.ContainsFunc(table.Fields, func(f *ast.Field) bool {
-		return textOf(f.Key) == key && !t.isSame(f.Value, first)
-	})
+	for _, key := range repeated {
+		c.warn("repeated-key", t, key, "the table has the key %q already; the last one counts", key.Value)
+		c.doubtIf(!differs[key.Value])
+	}
 }
 
 // declares returns the function of a call like library("time", 1) or state.random(), or else "".

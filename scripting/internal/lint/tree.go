@@ -20,6 +20,7 @@ type tree struct {
 	spans     map[any]span
 	variables []*variable
 	named     map[*ast.IdentExpr]*variable // no entry: a global
+	copies    map[ast.Expr]*variable       // by the value in their local statement
 	params    map[*ast.FunctionExpr][]*variable
 	selves    map[*ast.FunctionExpr]*variable // of methods
 	functions map[int][]*ast.FunctionExpr     // by their first line
@@ -74,6 +75,7 @@ func newTree(file string, text []byte) *tree {
 		named: map[*ast.IdentExpr]*variable{}, params: map[*ast.FunctionExpr][]*variable{},
 		functions: map[int][]*ast.FunctionExpr{}, selves: map[*ast.FunctionExpr]*variable{},
 		texts: map[string]bool{}, gotoName: syntax.Goto, text: text, comments: comments.Split(text),
+		copies: map[ast.Expr]*variable{},
 	}
 	t.block(nil, syntax.Chunk)
 	byParameters := map[*ast.ParList]*ast.FunctionExpr{}
@@ -185,6 +187,9 @@ func (t *tree) addLocals(s *ast.LocalAssignStmt) {
 		if len(s.Exprs) > 0 {
 			v.sources = []source{sourceOf(s.Exprs, i, before)}
 			v.value, v.result = v.sources[0].expr, v.sources[0].result
+		}
+		if i < len(s.Exprs) {
+			t.copies[v.value] = v
 		}
 		before = t.declare(s, v)
 	}

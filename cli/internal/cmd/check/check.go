@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -34,7 +35,8 @@ func New(s program.Streams) *cli.Command {
 		Name: "check", Usage: "check a script for errors", ArgsUsage: "SCRIPT",
 		Description: "Prints the errors and warnings of a script and of the files that it requires,\n" +
 			"one file:line: message per line. The exit code is 65 if a node would refuse the script,\n" +
-			"and 0 if there are only warnings, or 1 with --strict. A note fails nothing. The comment\n" +
+			"and 0 if there are only warnings, or 1 with --strict. A note names lines that version 13\n" +
+			"of the language has given another meaning, and does not fail the check. The comment\n" +
 			"-- tidelock: ignore NAME, with the name in brackets, exempts that line or the next, and\n" +
 			"-- tidelock: ignore-file exempts a whole file.\n\n" +
 			"  tidelock check bank.lua\n" +
@@ -77,7 +79,7 @@ func run(o Options) error {
 		}
 		list = append(list, o.findingOf(f, severity))
 	}
-	for _, f := range scripting.Notes(src, o.Language) {
+	for _, f := range notesOf(src, o.Language, found) {
 		list = append(list, o.findingOf(f, "note"))
 	}
 	if err := report(o, list); err != nil {
@@ -95,6 +97,23 @@ func run(o Options) error {
 	return nil
 }
 
+// notedLanguage is the version of the language whose changes the notes name.
+const notedLanguage = 13
+
+// notesOf returns the notes about a script with some findings. One that does not load may still do
+// so in the version that it was written for.
+func notesOf(src scripting.Source, language uint32, found []scripting.Finding) []scripting.Finding {
+	if language < notedLanguage {
+		return nil
+	}
+	isOfLoading := func(f scripting.Finding) bool { return !f.Warning && f.Name() == "" }
+	notes := scripting.Notes(src, language)
+	if notes != nil || !slices.ContainsFunc(found, isOfLoading) {
+		return notes
+	}
+	return scripting.Notes(src, notedLanguage-1)
+}
+
 func (o Options) findingOf(f scripting.Finding, severity string) finding {
 	message := f.Message
 	if o.JSON && f.Name() != "" {
@@ -107,6 +126,7 @@ func report(o Options, list []finding) error {
 	if o.JSON {
 		return connect.PrintJSON(o.Out, list)
 	}
+	list, noted := foldNotes(list)
 	for _, f := range list {
 		location := f.File
 		if f.Line > 0 {
@@ -120,5 +140,34 @@ func report(o Options, list []finding) error {
 			return err
 		}
 	}
+	if noted != nil {
+		fmt.Fprintf(o.Err, "notes matter only for a script from before version %d; to silence them, "+
+			"add the line -- tidelock: ignore-file %s\n", notedLanguage, strings.Join(noted, " "))
+	}
 	return nil
+}
+
+// foldNotes keeps the first note of each rule, and adds the places of the others to its message. It
+// also returns the names of these rules.
+func foldNotes(list []finding) (folded []finding, names []string) {
+	first, others := map[string]int{}, map[string][]string{}
+	for _, f := range list {
+		i, isRepeated := first[f.Name]
+		switch {
+		case f.Severity != "note":
+			folded = append(folded, f)
+		case !isRepeated:
+			first[f.Name], folded, names = len(folded), append(folded, f), append(names, f.Name)
+		case f.File == folded[i].File:
+			others[f.Name] = append(others[f.Name], strconv.Itoa(f.Line))
+		default:
+			others[f.Name] = append(others[f.Name], fmt.Sprintf("%s:%d", f.File, f.Line))
+		}
+	}
+	for name, places := range others {
+		f, tag := &folded[first[name]], " ["+name+"]"
+		f.Message = strings.TrimSuffix(f.Message, tag) + "; also in line " +
+			strings.Join(places, ", ") + tag
+	}
+	return folded, names
 }

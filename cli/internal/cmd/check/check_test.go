@@ -14,6 +14,9 @@ import (
 func TestCheck(t *testing.T) {
 	const unused = "testdata/warned.lua:1: warning: no command or query uses the collection " +
 		"'unused' [unused-collection]\n"
+	const note = "note: since version 13 of the language, returning nil or false and then a string " +
+		"or a table fails the call, and undoes its writes; if it is to succeed, return one value"
+	const silence = "add the line -- tidelock: ignore-file failing-return\n"
 	for _, c := range []struct {
 		words []string
 		code  exit.Code
@@ -36,9 +39,12 @@ func TestCheck(t *testing.T) {
 			"without a bound; to delete every row, write remove { all = true } [unbounded-remove]\n",
 			"-- tidelock: ignore unbounded-remove"},
 		{[]string{"testdata/bound.lua", "--language=12"}, exit.OK, "", ""},
-		{[]string{"testdata/noted.lua", "--strict"}, exit.OK, "testdata/noted.lua:2: note: since " +
-			"version 13 of the language, nil or false with a message fails the command, and undoes its " +
-			"writes; if it is to succeed, return one value [failing-return]\n", ""},
+		{[]string{"testdata/noted.lua", "--strict"}, exit.OK,
+			"testdata/noted.lua:2: " + note + "; also in line 3, 4 [failing-return]\n", silence},
+		{[]string{"testdata/noted.lua", "--language=12"}, exit.OK, "", ""},
+		{[]string{"testdata/unported.lua"}, exit.Refused, "testdata/unported.lua:2: allow does not " +
+			"guard routes, so anybody can run GET /a; say so with { public = true, run = ... }\n" +
+			"testdata/unported.lua:2: " + note + " [failing-return]\n", silence},
 		{[]string{"testdata/allow.lua", "--strict"}, exit.OK, "", ""},
 		{[]string{"testdata/warned.lua", "--output=json"}, exit.OK,
 			`[{"file":"testdata/warned.lua","line":1,"severity":"warning",` +

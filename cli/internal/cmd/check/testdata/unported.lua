@@ -1,0 +1,2 @@
+return { name = "unported", version = 1, allow = function() end,
+  routes = { ["GET /a"] = function() return nil, "no" end } }
