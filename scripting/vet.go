@@ -52,7 +52,7 @@ func Exemption(name string) string {
 
 // Notes returns the lines of a script that are right, but have had another meaning in an earlier
 // version of the language. Each is a warning that CheckIn leaves out. A script that does not load
-// has none.
+// in the given version has none.
 func Notes(src Source, language uint32) (notes []Finding) {
 	_, s, err := loadLocal(src, language, 1)
 	if err != nil {

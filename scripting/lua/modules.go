@@ -124,7 +124,7 @@ func (f *Frame) findModule(name string) string {
 		}
 	}
 	switch {
-	case libraries[name] != nil:
+	case libraries[name] != nil && p.requires(name): // so MayUse knows of it
 	case paths == nil:
 		f.Raisef("'%s' cannot be the name of a module: it has up to %d letters, digits, _ and -, and . "+
 			"or / after a folder within that of the script", shorten(name), MaxModuleName)

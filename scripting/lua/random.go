@@ -63,14 +63,12 @@ func splitMix(state *uint64) uint64 {
 }
 
 // MayUse reports whether the program may use a field of a global table: it names that field, or
-// has the table as a value, as in "local m = math". A program that uses require may have any
-// library, since it can compute the name.
+// has the table as a value, as in "local m = math".
 func (p *Program) MayUse(global, field string) bool {
 	for _, u := range p.reads {
-		if u.Global == global && (u.Field == field || u.Field == "") ||
-			u.Global == "require" && libraries[global] != nil {
+		if u.Global == global && (u.Field == field || u.Field == "") {
 			return true
 		}
 	}
-	return false
+	return libraries[global] != nil && p.requires(global)
 }

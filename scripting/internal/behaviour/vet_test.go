@@ -247,11 +247,15 @@ return { name = "x", version = 1, %s }`
 	}
 }
 
-func TestLibraryThroughAnotherNameOfRequireHasAKey(t *testing.T) {
+func TestLibraryIsRequiredInQuotesSoThatItHasAKey(t *testing.T) {
 	for _, draw := range []string{`r("math").random(100)`, `require("ma" .. "th").random(100)`} {
-		l := seededIn(t, Source{Name: "x.lua", Text: fmt.Appendf(nil, `local r = require
-return { name = "x", version = 1, commands = { f = function() return %s > 0 end } }`, draw)}, 13, 1)
-		l.want(encode(t, "f"), "true")
+		for head, want := range map[string]string{
+			`require "math"`: "true", "": "error: x.lua:2: module 'math' was not read",
+		} {
+			text := fmt.Appendf(nil, `local r = require %s
+return { name = "x", version = 1, commands = { f = function() return %s > 0 end } }`, head, draw)
+			seededIn(t, Source{Name: "x.lua", Text: text}, 13, 1).want(encode(t, "f"), want)
+		}
 	}
 }
 
