@@ -358,7 +358,8 @@ func TestMistakesWithIndexesAreNamed(t *testing.T) {
 	l.wantAnswer("has no index 'c'; there is key, ab, ba", "count", "c")
 	l.wantAnswer("name one with by", "keys", map[string]any{"prefix": []any{1}})
 	l.wantAnswer("none of them nil", "keys", map[string]any{"by": "ab", "prefix": []any{}})
-	l.wantAnswer("must be such", "keys", map[string]any{"by": "ab", "prefix": []any{nil, 1}})
+	l.wantAnswer("has null for a", "keys", map[string]any{"by": "ab", "prefix": []any{nil, 1}})
+	l.wantAnswer("must be such", "keys", map[string]any{"by": "ab", "prefix": []any{[]any{}}})
 	l.wantAnswer("limit must be an integer from 1 on", "page", map[string]any{"limit": 0})
 }
 

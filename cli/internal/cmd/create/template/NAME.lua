@@ -1,5 +1,6 @@
 -- Keeps a stock of items, and never sells more than there is.
 
+-- The nodes refuse a row or an argument that lacks its declared type.
 ---@type tidelock.Map<integer>
 local stock = state.map("stock") -- from item to count
 ---@type tidelock.Map<integer>
