@@ -42,6 +42,8 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 				"broken-backups,lost-disks,damaged-files,older-copies,restarts,machines,scripts"},
 		{"a move is advised to nodes between which a link is cut", 2701081023,
 			"small-disks,tally,crashes,cuts,clocks,full-disks,data-losses,advice"},
+		{"a move is advised of which the leader of the machine cannot learn", 2701095216,
+			"small-disks,size-limit,tally,crashes,cuts,full-disks,data-losses,mistakes,advice"},
 		{"a leader whose clock is wrong changes an address", 231,
 			"small-disks,one-replica,documents:gRPC,sign-ups,tally,hangs,cuts,clocks,lost-disks," +
 				"full-disks,replacements,moves,machines,mistakes,advice"},
