@@ -3,6 +3,7 @@ package loads
 import (
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 // deliveries is providers who send webhooks, and other clients of routes.
@@ -17,7 +18,8 @@ func deliveries() []whole.Part {
 			m.HasRoutes = true
 		},
 		Start: func(w *whole.World) whole.Load {
-			clients := rules.StartDeliveries(w.Create(m), w.Truth, m.Name)
+			level := w.Look().Level(core.DefaultMachine)
+			clients := rules.StartDeliveries(w.Create(m), w.Truth, m.Name, level)
 			w.Cleanup(clients.Stop)
 			return whole.Load{
 				Tell: clients.Tell, Finish: func() []rules.Verdict { return clients.Finish().Check() },

@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 //go:embed deliveries.lua
@@ -33,9 +35,11 @@ type Deliveries struct {
 }
 
 // StartDeliveries starts the clients of a machine with DeliveriesScript(1), and an operator who
-// pushes later versions. The nodes have to serve its routes at HostOf(machine).
-func StartDeliveries(c Config, t Truth, machine string) *Deliveries {
+// pushes later versions. The nodes have to serve its routes at HostOf(machine). level is the
+// feature level that the cluster has now.
+func StartDeliveries(c Config, t Truth, machine string, level core.FeatureLevel) *Deliveries {
 	w := &Deliveries{Workload: newWorkload(c, t), host: HostOf(machine)}
+	w.seen.FirstLevel = level
 	w.setMachine(machine)
 	w.startAll(w.provide, w.provide, w.post, w.repeat, w.guess, w.read, w.pushVersions)
 	return w
@@ -115,7 +119,7 @@ func (w *Deliveries) post(ctx context.Context, r *rand.Rand) {
 }
 
 // repeat is a client of that route with idempotency keys. It sends each request to any node until
-// two have accepted it.
+// two have accepted it, or one refuses the key.
 func (w *Deliveries) repeat(ctx context.Context, r *rand.Rand) {
 	for pause(ctx, r, deliveryPause) {
 		mark := "keyed_" + w.newID()
@@ -124,6 +128,8 @@ func (w *Deliveries) repeat(ctx context.Context, r *rand.Rand) {
 			v := w.visit(ctx, pick(r, w.period().Nodes), "/plain", fmt.Sprintf(`{"mark":%q}`, mark), key)
 			if w.record(Post{Visit: v, Kind: Plain, Mark: mark}) {
 				accepted++
+			} else if v.isKeyReused() {
+				break
 			}
 		}
 	}

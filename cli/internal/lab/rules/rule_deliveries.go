@@ -3,6 +3,7 @@ package rules
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -14,6 +15,10 @@ type DeliveryHistory struct {
 	Posts   []Post // ascending by End
 	Looks   []Look
 	Applied map[string]int // how often each mark was applied in the end
+
+	// FirstLevel is the feature level at the start. Below core.LevelRouteKeys, a push between two
+	// attempts makes the second one fail with key_reused.
+	FirstLevel core.FeatureLevel
 }
 
 // Visit is a request to a route, with its answer.
@@ -29,6 +34,10 @@ type Visit struct {
 func (v Visit) String() string { return fmt.Sprintf("%d %q at node %d", v.Status, v.Text, v.At) }
 
 func (v Visit) isAccepted() bool { return v.Status/100 == 2 }
+
+func (v Visit) isKeyReused() bool {
+	return v.Status == http.StatusUnprocessableEntity && strings.Contains(v.Text, `"key_reused"`)
+}
 
 // mayBeApplied reports whether the request was accepted, or its outcome is unknown.
 func (v Visit) mayBeApplied() bool {
@@ -124,7 +133,8 @@ func (h *DeliveryHistory) checkRoutes(v *Verdict) {
 	}
 	for _, p := range h.Posts {
 		isRight := p.isAccepted() || p.HasGate && p.Status == http.StatusUnprocessableEntity ||
-			p.isWrong() && p.Status == http.StatusUnauthorized
+			p.isWrong() && p.Status == http.StatusUnauthorized ||
+			p.isKeyReused() && h.FirstLevel < core.LevelRouteKeys
 		h.judgeStatus(v, p.Visit, p.Mark, isRight)
 	}
 }

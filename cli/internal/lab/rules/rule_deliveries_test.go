@@ -3,6 +3,8 @@ package rules
 import (
 	"strings"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/core"
 )
 
 func TestDeliveryRulesReject(t *testing.T) {
@@ -16,6 +18,7 @@ func TestDeliveryRulesReject(t *testing.T) {
 		"late is late, has got 200":  func(h *DeliveryHistory) { h.Posts[4].Status = 200 },
 		`a GET of a has got 200 "0"`: func(h *DeliveryHistory) { h.Looks[0].Text = "0" },
 		"refused has got 404":        func(h *DeliveryHistory) { h.Posts[2].Status = 404 },
+		"a has got 422":              func(h *DeliveryHistory) { h.FirstLevel = core.LevelRouteKeys },
 	} {
 		h := DeliveryHistory{
 			History: &History{Periods: []Period{{Truth: Truth{IsVague: true}}}},
@@ -25,9 +28,12 @@ func TestDeliveryRulesReject(t *testing.T) {
 				{Visit: Visit{At: 1, Status: 503}, Kind: Genuine, Mark: "refused"},
 				{Visit: Visit{At: 1, Status: 504}, Kind: Plain, Mark: "unknown"},
 				{Visit: Visit{At: 1, Status: 401}, Kind: Late, Mark: "late"},
+				{Visit: Visit{At: 1, Status: 422, Text: `{"code":"key_reused"}`}, Kind: Plain, Mark: "a"},
 			},
 			Looks:   []Look{{Visit{At: 3, Status: 200, Text: "1"}, "a"}},
 			Applied: map[string]int{"a": 1, "unknown": 1},
+
+			FirstLevel: core.LevelRouteKeys - 1,
 		}
 		spoil(&h)
 		var got string

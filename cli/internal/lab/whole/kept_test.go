@@ -44,6 +44,9 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 			"small-disks,tally,crashes,cuts,clocks,full-disks,data-losses,advice"},
 		{"a move is advised of which the leader of the machine cannot learn", 2701095216,
 			"small-disks,size-limit,tally,crashes,cuts,full-disks,data-losses,mistakes,advice"},
+		{"a push comes between two uses of a route's key at feature level 9", 2701100058,
+			"small-disks,old-level,discovery,shared-tls,writes:route,deliveries,ordered:batch,crashes," +
+				"full-disks,older-copies,replacements,twins,addresses,strangers,healing,machines"},
 		{"a leader whose clock is wrong changes an address", 231,
 			"small-disks,one-replica,documents:gRPC,sign-ups,tally,hangs,cuts,clocks,lost-disks," +
 				"full-disks,replacements,moves,machines,mistakes,advice"},
