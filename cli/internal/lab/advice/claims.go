@@ -25,9 +25,9 @@ var claims = map[string]claim{
 		return isSilent(o, y, h) || !slices.Contains(y.endpoints, h) && isAnyHarmed(o, y)
 	},
 	"unconfirmed": func(o *operator, y asking, h *host) bool {
-		return isSilent(o, y, h) || slices.ContainsFunc(except(o.known(), h), func(p *host) bool {
-			return p.isHarmed || isSilent(o, y, p)
-		}) || h.isHarmed || h.isRemoved || o.hasBadLink(h)
+		cannotConfirm := func(p *host) bool { return isSilent(o, y, p) || p.isHarmed || p.hasBadTLS() }
+		return cannotConfirm(h) || h.isRemoved || o.hasBadLink(h) ||
+			slices.ContainsFunc(o.known(), cannotConfirm)
 	},
 	"denied": func(_ *operator, y asking, h *host) bool { return !y.hasToken && h.Node != nil },
 

@@ -47,6 +47,8 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		{"a push comes between two uses of a route's key at feature level 9", 2701100058,
 			"small-disks,old-level,discovery,shared-tls,writes:route,deliveries,ordered:batch,crashes," +
 				"full-disks,older-copies,replacements,twins,addresses,strangers,healing,machines"},
+		{"the only replica of a machine restarts on a node that trusts another CA", 2701105060,
+			"access,learner,tally,crashes,tls,data-losses,outages,advice"},
 		{"a leader whose clock is wrong changes an address", 231,
 			"small-disks,one-replica,documents:gRPC,sign-ups,tally,hangs,cuts,clocks,lost-disks," +
 				"full-disks,replacements,moves,machines,mistakes,advice"},
