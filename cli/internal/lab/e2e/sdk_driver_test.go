@@ -188,12 +188,18 @@ func appScript(t *testing.T) string {
 }
 
 func startApp(t *testing.T, p *Programs, nodes int, flags ...string) app {
+	a := startUncalledApp(t, p, nodes, flags...)
+	a.nodes[a.Leader(t)-1].http(t, "POST", "/v1/commands/add", `["ready"]`)
+	return a
+}
+
+// startUncalledApp is startApp for nodes that take no command yet, such as those with an issuer.
+func startUncalledApp(t *testing.T, p *Programs, nodes int, flags ...string) app {
 	a := app{Cluster: p.Cluster(t, nodes, append(flags, "--script", appScript(t))...)}
 	leader := int(a.Leader(t))
 	for i := range nodes {
 		a.urls = append(a.urls, "http://"+a.nodes[(leader-1+i)%nodes].API)
 	}
-	a.nodes[leader-1].http(t, "POST", "/v1/commands/add", `["ready"]`)
 	return a
 }
 

@@ -38,7 +38,7 @@ func startClaimSigner(t *testing.T) string {
 // describes.
 func TestSDKTenantsInPython(t *testing.T) {
 	issuer := startClaimSigner(t)
-	a := startApp(t, programs, 3, "--config", fileWith(t, "node.ini", fmt.Sprintf(
+	a := startUncalledApp(t, programs, 3, "--config", fileWith(t, "node.ini", fmt.Sprintf(
 		"[issuer.app]\nurl = %s\nkeys_url = %[1]s\naudience = shop\nclaims = tenant\n", issuer)))
 	a.says(t, "machine create tenant-0 --script "+appScript(t), exit.OK, "OK")
 	tokens := a.enableAccess(t, "ann")

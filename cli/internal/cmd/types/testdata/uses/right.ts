@@ -49,7 +49,7 @@ export async function main(url: string): Promise<void> {
   same([dated.at + 1, dated.date?.later, dated.other], [6, [{ at: 5 }], at.toJSON()]);
   same(await a.dated(dated), dated);
   const text = at.toJSON();
-  same(await a.client.query("dated", [at]), { at: text }); // the node does not enforce the type
+  same(await a.client.query("dated", [at]), { at: 5 }); // the node converts it
   const stamps = [{ k: "a", v: at }, { k: "b", v: at }] as const;
   const stamped = [{ k: "a", v: 5 }, { k: "b", v: text }];
   same(await a.stamp([stamps, [at, at], at]), [stamped, [text, 5], text]);
