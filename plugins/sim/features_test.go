@@ -25,13 +25,17 @@ func TestEveryFeatureIsUsed(t *testing.T) {
 		}
 		total.Add(&out.Coverage)
 	}
-	// Few drawn worlds stay in the only language that replaces a held run.
-	for seed := uint64(1); seed <= 50 && counts[featureHeldRunReplaced] == 0; seed++ {
-		out := Run(drawTimers(seed, Options{Language: holdingLanguage, Nodes: 1, Span: 4 * Second}))
-		if out.Failed() {
-			t.Fatal(out)
+	// Few drawn worlds stay in the only language that replaces a held run, or return to the one
+	// before it.
+	for i, f := range []feature{featureHeldRunReplaced, featureHeldInOlder} {
+		for seed := uint64(1); seed <= 50 && counts[f] == 0; seed++ {
+			o := Options{Language: holdingLanguage - uint32(i), Nodes: 1, Span: 4 * Second}
+			out := Run(drawTimers(seed, o))
+			if out.Failed() {
+				t.Fatal(out)
+			}
+			total.Add(&out.Coverage)
 		}
-		total.Add(&out.Coverage)
 	}
 	for f, n := range counts {
 		if n == 0 {

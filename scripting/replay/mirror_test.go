@@ -25,7 +25,7 @@ local function operate(top, inner, verb, a, b)
   if verb == "create" then top:set(a, 1)
   elseif verb == "delete" then top:delete(a)
   elseif verb == "rename" then top:rename(a, b)
-  elseif verb == "clear" then top:remove({})
+  elseif verb == "clear" then top:remove({ skip = 0 })
   elseif verb == "expire" then top:expire(a, ctx.time() + 3)
   elseif verb == "many" then for i = 1, 70 do top:set("k" .. i, 1) end
   elseif inner and top:has(a) then inner(a, verb, b) end
@@ -36,7 +36,7 @@ local function on(map)
     if verb == "set" then map:of(a):set(b, ctx.index())
     elseif verb == "unset" then map:of(a):delete(b)
     elseif verb == "fill" then for i = 1, 70 do map:of(a):set(i, i) end
-    elseif verb == "empty" then map:of(a):remove({}) end
+    elseif verb == "empty" then map:of(a):remove({ skip = 0 }) end
   end
 end
 

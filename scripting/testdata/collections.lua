@@ -23,6 +23,7 @@ return {kv:get("t").n}
 kv:set("a", 1) kv:set("a", nil) kv:delete("b")
 return {kv:has("a"), kv:len()}
 -- want: [false,0]
+-- 13 fails: error: to delete the row, call delete(key)
 ----
 -- first and last
 local empty = kv:first() == nil and kv:last() == nil

@@ -51,6 +51,7 @@ return json.decode('{"a":null,"b":{"a":1},"a":null}')
 return json.decode('{"a":[{"b":null},{"b":null}],"b":null}')
 -- want: {"a":[[],[]]}
 -- 7 want: {"a":[{},{}]}
+-- 13 want: {"a":[{"b":null},{"b":null}],"b":null}
 ----
 return json.decode(("["):rep(33) .. ("]"):rep(33))
 -- fails: error: json.decode: tables nest deeper than 32

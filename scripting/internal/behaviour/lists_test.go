@@ -23,7 +23,7 @@ func posts(version int, indexes string) Source {
 		end
 		return { name = "posts", version = %d, limits = { steps = 50000000 },
 		  commands = {
-		    set = function(key, row) posts:set(key, row) return "OK" end,
+		    set = function(key, row) posts[row and "set" or "delete"](posts, key, row) return "OK" end,
 		    undo = function(key, row) posts:set(key, row) fail("undone") end,
 		    fill = function(n, tags)
 		      for key = 1, n do posts:set(key, { t = 0, tags = tags, at = 0 }) end

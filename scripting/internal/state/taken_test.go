@@ -37,7 +37,7 @@ func start(t *testing.T, source scripting.Source) *machine {
 func startRows(t *testing.T, options, body string) *machine {
 	text := fmt.Appendf(nil, `local rows = state.map("rows", %s)
 return { name = "taken", version = 1, commands = {
-  run = function(i) %s end, remove = function() rows:remove({}) end } }`, options, body)
+  run = function(i) %s end, remove = function() rows:remove{all = true} end } }`, options, body)
 	return start(t, scripting.Source{Name: "taken.lua", Text: text})
 }
 

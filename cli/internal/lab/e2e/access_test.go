@@ -128,7 +128,7 @@ func TestAccessOnRunningCluster(t *testing.T) {
 const ownRows = `local kv = state.map("kv")
 return {
   name = "kv", version = 99,
-  allow = function(user, command, key) return key == user end,
+  allow = function(user, name, key) return name ~= "put" or key == user end,
   commands = {
     put = function(key, value) kv:set(key, value) timer.at(ctx.time(), "ring") end,
     ring = function() kv:set("timer", "fired") end,

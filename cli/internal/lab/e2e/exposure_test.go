@@ -19,7 +19,7 @@ func TestNoServerStartsBeyondLoopbackWithoutTLS(t *testing.T) {
 		"node config check --id 1 --listen :7",
 		"gateway --listen :7",
 		"gateway --api.http.listen :7",
-		"up --bind 0.0.0.0",
+		"up --nodes 1 --bind 0.0.0.0",
 		"up --gateway :7",
 		"dev --bind 0.0.0.0",
 	} {

@@ -15,8 +15,11 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/tidelock"
 )
 
+// servedLanguage is the newest language of a cluster with old data, until cluster upgrade.
+const servedLanguage = 12
+
 // TestReleasedDataChangesLanguage starts nodes on data of 0.1, which runs scripts in language 5,
-// and changes between that and the newest language under load.
+// and changes between that and servedLanguage under load.
 func TestReleasedDataChangesLanguage(t *testing.T) {
 	dir := filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal")
 	c := released(t, dir, "wal")
@@ -34,8 +37,8 @@ func TestReleasedDataChangesLanguage(t *testing.T) {
 		command  string
 		language uint32
 	}{
-		{"upgrade", scripting.NewestLanguage}, {"rollback", scripting.OldestLanguage},
-		{"upgrade", scripting.NewestLanguage},
+		{"upgrade", servedLanguage}, {"rollback", scripting.OldestLanguage},
+		{"upgrade", servedLanguage},
 	} {
 		more()
 		c.Client(t, "script", one.command).Want(t, exit.OK, "OK version=2 ")
@@ -88,7 +91,7 @@ func TestReleasedBackupChangesLanguage(t *testing.T) {
 	dir := filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal")
 	c := programs.Restored(t, 3, filepath.Join(dir, "backup.snap"))
 	c.Client(t, "script", "upgrade").Want(t, exit.OK, "OK version=2 ")
-	c.runsIn(t, scripting.NewestLanguage)
+	c.runsIn(t, servedLanguage)
 	c.Client(t, "put", "after", "restore").Want(t, exit.OK, "OK leader=")
 	c.Settled(t, 3)
 	reads(t, c, append(held, [2]string{"get after", "restore"}))

@@ -108,26 +108,27 @@ func TestBuiltInMachinesArePushed(t *testing.T) {
 	c := programs.Cluster(t, 1, "--script", writeScript(t, t.TempDir(), "kv.lua", string(first)))
 	c.Leader(t)
 	c.Client(t, "put", "x", "1").Want(t, exit.OK, "OK")
-	c.Client(t, "script", "show").Want(t, exit.OK, "version 4 of kv is available")
-	c.Client(t, "script", "push", "kv").Want(t, exit.OK, "OK version=4")
+	c.Client(t, "script", "show").Want(t, exit.OK, "version 5 of kv is available")
+	c.Client(t, "script", "push", "kv").Want(t, exit.OK, "OK version=5")
 	c.Client(t, "get", "x", "--details").Want(t, exit.OK, "1 revision=")
 	c.Client(t, "script", "push", "kv").Want(t, exit.OK, "nothing to do")
 
 	own := programs.Cluster(t, 1, "--script", writeScript(t, c.Dir, "kv.lua", string(first)+"-- own"))
 	own.Leader(t)
 	own.Client(t, "script", "push", "kv").Want(t, exit.Refused, "--force")
-	own.Client(t, "script", "push", "kv", "--force").Want(t, exit.OK, "OK version=4")
+	own.Client(t, "script", "push", "kv", "--force").Want(t, exit.OK, "OK version=5")
 }
 
 func TestNewClusterTakesAnyFirstScript(t *testing.T) {
 	c := programs.Cluster(t, 1)
 	c.Leader(t)
 	shop := writeScript(t, c.Dir, "shop.lua", `local rows = state.map("rows")
-return { name = "shop", version = 1, commands = { set = function(x) rows:set(1, x) end } }`)
+return { name = "shop", version = 1, commands = {
+  set = function(x) rows:set(1, x) end, unset = function() rows:delete(1) end } }`)
 	c.Client(t, "script", "push", "redis").Want(t, exit.OK, "OK version=")
 	c.Client(t, "script", "push", shop).Want(t, exit.OK, "OK version=1")
 	c.Client(t, "call", "set", "1").Want(t, exit.OK, "OK")
-	c.Client(t, "call", "set").Want(t, exit.OK, "OK")
+	c.Client(t, "call", "unset").Want(t, exit.OK, "OK")
 	c.Client(t, "script", "push", "kv").Want(t, exit.Refused, "machine create")
 }
 
@@ -137,6 +138,6 @@ func TestReleasedRedisIsPushed(t *testing.T) {
 	t.Setenv("RAFT_TOKEN", text(t, dir, "secrets/root"))
 	c := programs.Restored(t, 1, filepath.Join(dir, "backup.snap"))
 	c.Client(t, "script", "show").Want(t, exit.OK, "of redis is available")
-	c.Client(t, "script", "push", "redis").Want(t, exit.OK, "OK version=5")
+	c.Client(t, "script", "push", "redis").Want(t, exit.OK, "OK version=6")
 	c.Client(t, "get", "p16").Want(t, exit.OK, "700")
 }

@@ -65,7 +65,7 @@ func TestPortForPeersKeepsTheLimitOfConnections(t *testing.T) {
 func TestOtherPortsForPeersServeNoClients(t *testing.T) {
 	certs := makeCertificates(t)
 	for flags, want := range map[string]string{
-		"--listen :%d":                       "421 this port is for nodes; clients connect to",
+		"--listen :%d --insecure":            "421 this port is for nodes; clients connect to",
 		"--listen 127.0.0.1:%d --api native": "421 this port is for nodes; clients connect to",
 		"--listen 127.0.0.1:%d --transport.tls.mode optional " +
 			strings.Join(tlsFlags("transport.tls", certs, "node-1"), " "): "421 this port is for nodes",

@@ -55,7 +55,7 @@ func TestPeerTLSIsTurnedOnUnderLoad(t *testing.T) {
 				flags []string
 				why   string
 			}{
-				{[]string{"--transport.tls.mode", "optional"}, "optional on nodes 1, 2 and 3"},
+				{[]string{"--transport.tls.mode", "optional"}, "nothing is wrong"},
 				{nil, "nothing is wrong"},
 			} {
 				for _, n := range c.Nodes() {

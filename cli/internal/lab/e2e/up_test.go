@@ -177,7 +177,7 @@ func TestUpWarnsOfAScriptThatDoesNotRun(t *testing.T) {
 	l.up(t, "down", exit.OK, "down")
 	script := fileWith(t, "kv.lua", ownRows)
 	flags, push := "--config "+l.config+" --script "+script, "script push "+script+" --endpoints "
-	l.up(t, flags, exit.OK, "runs the script of its data, kv v4")
+	l.up(t, flags, exit.OK, "runs the script of its data, kv v5")
 	l.up(t, "status", exit.OK, "To replace the script, run: tidelock "+push+l.gateway)
 	l.up(t, flags, exit.OK, "If you have changed the file, run: tidelock "+push+l.gateway)
 }
