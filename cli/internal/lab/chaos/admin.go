@@ -134,7 +134,7 @@ func (n *nemesis) replaceNode(old *testcluster.Node) (heal func(), whom string) 
 func (n *nemesis) push() bool {
 	next, version := scripting.Source{Name: "chaos.lua", Text: []byte(machine)}, 1
 	if n.options.redis {
-		next, version = scripting.NewestRedis(), 4
+		next, version = scripting.NewestRedis(), 6
 	}
 	leader, s := n.cluster.Leader()
 	if leader == nil || strings.Contains(s.Machine, fmt.Sprint("v", version+1)) {
