@@ -146,7 +146,7 @@ func TestCostOfAPushForOneMachineIsConstant(t *testing.T) {
 		t.Fatal(got)
 	}
 	for machine, want := range map[string]string{
-		"":     "directory" + strings.Repeat(" survey", 5) + " directory", // waves of 3, 6, 27, 4,
+		"":     "status directory" + strings.Repeat(" survey", 5) + " directory", // waves: 3, 6, 27, 4
 		"t-40": "@script @trial @losses @push(plan) @trial @push",
 	} {
 		if got := f.Calls(machine); got != want {
@@ -348,5 +348,5 @@ func TestPushByPatternChecksServicesOnce(t *testing.T) {
 	}
 	got := f.push(t.Context(), `local mail = service("mail") `+app(2, ""))
 	f.want(got, exit.Refused, "pending:1 failed:1:refused")
-	wantText(t, f.Calls(""), "status", 1)
+	wantText(t, f.Calls(""), "status", 2) // for the language, and for the services
 }
