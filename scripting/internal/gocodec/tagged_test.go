@@ -43,9 +43,10 @@ func TestArgumentHasTheFieldsThatJSONWrites(t *testing.T) {
 		base
 		*Left
 		Right
-		Apart  `json:"apart"`
-		ID     int            `json:"id,omitempty"`
-		Done   chan int       `json:"-"`
+		Apart `json:"apart"`
+		ID    int      `json:"id,omitempty"`
+		Done  chan int `json:"-"`
+		//lint:ignore SA5008 this names the field "-"
 		Dash   int            `json:"-,"`
 		Plain  int            `json:",omitempty"`
 		Zero   *int           `json:"zero,omitempty"`
@@ -93,6 +94,7 @@ func TestMsgpackTagWinsOverJSONTag(t *testing.T) {
 		return e.EncodeInt(v.Field(0).Int())
 	}, nil)
 	type pair struct {
+		//lint:ignore U1000 the library reads its tag
 		_msgpack struct{} `msgpack:",as_array"`
 		A, B     int
 	}
