@@ -150,7 +150,7 @@ func (h *Handler) peers(groups []core.GroupStatus, now core.Instant) []core.Peer
 	for _, c := range h.greeted {
 		find(c.node).GreetedMS = int64(now-c.at) / 1e6
 	}
-	if d, ok := h.transport.(core.Diagnoser); ok {
+	if d, ok := core.As[core.Diagnoser](h.transport); ok {
 		clip := func(text string) string { return text[:min(len(text), core.MaxTroubleBytes)] }
 		for _, t := range d.Troubles() {
 			p := find(t.Node)

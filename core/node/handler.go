@@ -82,7 +82,7 @@ func newHandler(c Config, workers Workers) (*Handler, error) {
 	}
 	h.engine = engine.New(h.engineConfig())
 	h.disk.handler, h.remover.handler = h, h
-	h.disk.room, _ = c.Store.(core.RoomStore)
+	h.disk.room, _ = core.As[core.RoomStore](c.Store)
 	if err := h.open(); err != nil {
 		h.closeMachines()
 		return nil, err

@@ -33,7 +33,7 @@ const errNoErase unchecked = "the store has no method Erase"
 
 // erasable returns ErrNotApplicable for a store that has nothing to erase, or no way to do so.
 func (b *bench) erasable() error {
-	if _, ok := b.store.(core.ErasingStore); !ok {
+	if _, ok := core.As[core.ErasingStore](b.store); !ok {
 		return errNoErase
 	}
 	if b.Volatile {
@@ -43,7 +43,8 @@ func (b *bench) erasable() error {
 }
 
 func (b *bench) erase(pace func(int) error) error {
-	if err := b.store.(core.ErasingStore).Erase(pace); err != nil {
+	store, _ := core.As[core.ErasingStore](b.store)
+	if err := store.Erase(pace); err != nil {
 		return fmt.Errorf("erase: %w", err)
 	}
 	return nil

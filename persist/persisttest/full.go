@@ -119,6 +119,6 @@ func (b *bench) repeat(batch []core.Update, hadRoom bool) error {
 }
 
 func isShort(s core.Store) bool {
-	room, ok := s.(core.RoomStore)
+	room, ok := core.As[core.RoomStore](s)
 	return ok && room.Short()
 }

@@ -47,13 +47,10 @@ func (f *flood) limit(to core.Index, now int64) core.Index {
 	return min(to, f.after)
 }
 
-// Watch returns a store whose writes the Log measures. It is a core.RoomStore if s is one.
+// Watch returns a store whose writes the Log measures.
 func (l *Log) Watch(s core.Store) core.Store {
 	if l.config.Keep == 0 {
 		return s
-	}
-	if room, ok := s.(core.RoomStore); ok {
-		return watchedRoom{watched{s, l}, room}
 	}
 	return watched{s, l}
 }
@@ -80,10 +77,5 @@ func (w watched) Write(batch []core.Update) error {
 	return nil
 }
 
-type watchedRoom struct {
-	watched
-	room core.RoomStore
-}
-
-// Short implements core.RoomStore.
-func (w watchedRoom) Short() bool { return w.room.Short() }
+// Unwrap is for core.As.
+func (w watched) Unwrap() core.Store { return w.Store }

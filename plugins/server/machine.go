@@ -38,7 +38,7 @@ func (c Config) openMachine() (core.StateMachine, error) {
 // the result of machineDir before the store was opened. It refuses such files: the state is rebuilt
 // from the snapshot and the log, so a state in files would get commands twice.
 func prepareMachineDir(c Config, dir string, store core.Store) error {
-	owner, knowsFiles := store.(core.OwningStore)
+	owner, knowsFiles := core.As[core.OwningStore](store)
 	isShared := dir == c.storeDir()
 	isUnknown := isShared && !knowsFiles
 	if c.Machine.Name == defaults.Machine || isUnknown {

@@ -137,7 +137,7 @@ func (t *Transport) Troubles() []core.Trouble {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for at, part := range t.parts {
-		d, ok := part.(core.Diagnoser)
+		d, ok := core.As[core.Diagnoser](part)
 		if !ok {
 			continue
 		}

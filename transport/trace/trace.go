@@ -52,7 +52,7 @@ func Log(l *slog.Logger) Func {
 // core.Diagnoser if next is one.
 func Transport(next core.Transport, f Func) core.Transport {
 	t := &transport{next, f}
-	if d, ok := next.(core.Diagnoser); ok {
+	if d, ok := core.As[core.Diagnoser](next); ok {
 		return diagnoser{t, d.Troubles}
 	}
 	return t
@@ -70,6 +70,9 @@ type transport struct {
 	core.Transport
 	show Func
 }
+
+// Unwrap is for core.As.
+func (t *transport) Unwrap() core.Transport { return t.Transport }
 
 // Send implements core.Transport.
 func (t *transport) Send(to core.Addr, msgs []core.Message) {

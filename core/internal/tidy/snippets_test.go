@@ -20,6 +20,10 @@ var badSources = []struct {
 	{4, "unknown", "", "package x\nvar a = g.FeatureLevel == 0", 0, ""},
 	{4, "languages", "scripting/language.go", "package x\nconst a = core.FeatureLevel3", 0, ""},
 
+	{6, "named", "", "package x\nvar a, ok = s.(core.RoomStore)", 1, "2: type assertion on s"},
+	{6, "literal", "", "package x\nvar a, ok = c.Store.(interface{ F() })", 1, "2: type assertion"},
+	{6, "snapshots", "", "package x\nvar a, ok = store.(core.SnapshotStore)", 0, ""},
+
 	{8, "no comment", "", "package x", 1, "1: no package comment"},
 	{8, "blank line between", "", "// Package x is.\n\npackage x", 1, "3: no package comment"},
 	{8, "wrong name", "", "// Package y is.\npackage x", 1, "1: the comment does not begin with"},

@@ -52,10 +52,10 @@ func storeChecks(s subject) ([]check, error) {
 	if err != nil {
 		return nil, err
 	}
-	forgetful, ok := probe.(volatile)
+	forgetful, ok := core.As[volatile](probe)
 	forgets := ok && forgetful.Volatile()
 	_, keeps := probe.(core.SnapshotStore)
-	_, erases := probe.(core.ErasingStore)
+	_, erases := core.As[core.ErasingStore](probe)
 	if err := probe.Close(); err != nil {
 		return nil, fmt.Errorf("close: %w", err)
 	}

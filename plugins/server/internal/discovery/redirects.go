@@ -102,13 +102,8 @@ func (t redirectedTransport) Send(to core.Addr, msgs []core.Message) {
 	}
 }
 
-// Troubles implements core.Diagnoser.
-func (t redirectedTransport) Troubles() []core.Trouble {
-	if d, ok := t.Transport.(core.Diagnoser); ok {
-		return d.Troubles()
-	}
-	return nil
-}
+// Unwrap is for core.As.
+func (t redirectedTransport) Unwrap() core.Transport { return t.Transport }
 
 // Inbox returns the inbox for the transport below Transport. It reports a failure under the
 // recorded address.

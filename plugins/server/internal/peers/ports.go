@@ -14,7 +14,7 @@ const InProcess = "memory"
 // port describes the port of the transport once it is open.
 func (t Transport) port(opened core.Transport) core.PeerPort {
 	listen := t.Listen
-	bound, ok := opened.(interface{ Addr() core.Addr })
+	bound, ok := core.As[interface{ Addr() core.Addr }](opened)
 	if ok && cluster.HostOf(string(listen)) != "" {
 		listen = bound.Addr() // a name is resolved
 	}

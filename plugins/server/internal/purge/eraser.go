@@ -55,7 +55,7 @@ func NewEraser(c EraserConfig) *Eraser { return &Eraser{config: c, turn: make(ch
 
 // Run erases the store whenever that is due, until ctx ends.
 func (e *Eraser) Run(ctx context.Context) {
-	if _, ok := e.config.Store.(core.ErasingStore); !ok {
+	if _, ok := core.As[core.ErasingStore](e.config.Store); !ok {
 		return
 	}
 	var waited, period time.Duration
@@ -86,7 +86,7 @@ func (e *Eraser) Run(ctx context.Context) {
 // Erase returns nil once the store's files have no entry that was removed before the call. Calls
 // that wait at the same time share one erasure.
 func (e *Eraser) Erase(ctx context.Context) error {
-	store, ok := e.config.Store.(core.ErasingStore)
+	store, ok := core.As[core.ErasingStore](e.config.Store)
 	if !ok {
 		return e.config.Unerasable()
 	}

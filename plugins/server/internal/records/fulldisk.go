@@ -26,7 +26,7 @@ type diskGuard struct {
 
 // write writes a batch.
 func (g diskGuard) write(store core.Store, batch []core.Update) error {
-	if _, waits := store.(core.RoomStore); !waits {
+	if _, waits := core.As[core.RoomStore](store); !waits {
 		if low := g.checkRoom(batch); low != nil {
 			return g.full(low)
 		}
@@ -45,7 +45,7 @@ func (g diskGuard) write(store core.Store, batch []core.Update) error {
 // wait for room is closed in the background once the reserve is free. All its writes are synced,
 // and the process may end first.
 func (g diskGuard) close(store core.Store) error {
-	if _, waits := store.(core.RoomStore); waits || g.checkRoom(nil) == nil {
+	if _, waits := core.As[core.RoomStore](store); waits || g.checkRoom(nil) == nil {
 		return store.Close()
 	}
 	go func() { // ended by room on the disk, or by the removal of the directory

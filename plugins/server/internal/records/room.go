@@ -31,10 +31,10 @@ func (s *Store) writeWithRoom(batch []core.Update) error {
 
 // ReservedBytes returns the free space without which the store does not write.
 func (s *Store) ReservedBytes() int64 {
-	if own, ok := s.Store.(interface{ ReservedBytes() int64 }); ok {
+	if own, ok := core.As[interface{ ReservedBytes() int64 }](s.Store); ok {
 		return own.ReservedBytes()
 	}
-	if _, waits := s.Store.(core.RoomStore); waits {
+	if _, waits := core.As[core.RoomStore](s.Store); waits {
 		return 0
 	}
 	_, size := s.disk.space(s.disk.dir)
@@ -43,7 +43,7 @@ func (s *Store) ReservedBytes() int64 {
 
 // ReusableBytes returns the space in the store's files that only later entries can use.
 func (s *Store) ReusableBytes() int64 {
-	if own, ok := s.Store.(interface{ ReusableBytes() int64 }); ok {
+	if own, ok := core.As[interface{ ReusableBytes() int64 }](s.Store); ok {
 		return own.ReusableBytes()
 	}
 	return 0
@@ -52,7 +52,7 @@ func (s *Store) ReusableBytes() int64 {
 // Shrink returns that space to the file system, if the store can. Nothing else may use the store
 // meanwhile.
 func (s *Store) Shrink() error {
-	if own, ok := s.Store.(interface{ Shrink() error }); ok {
+	if own, ok := core.As[interface{ Shrink() error }](s.Store); ok {
 		return own.Shrink()
 	}
 	return nil

@@ -52,7 +52,7 @@ func (s *Store) Removals() uint64 { return s.removals.Load() }
 
 // Suspend makes Write return core.ErrFull until Resume. It reports whether the store can wait.
 func (s *Store) Suspend() bool {
-	_, waits := s.Store.(core.RoomStore)
+	_, waits := core.As[core.RoomStore](s.Store)
 	s.isSuspended.Store(waits)
 	return waits
 }
@@ -81,7 +81,7 @@ func (s roomStore) Short() bool { return s.room.Short() || s.isSuspended.Load() 
 
 // ForNode returns s, as a core.RoomStore if the store that it wraps is one.
 func (s *Store) ForNode() core.Store {
-	if room, ok := s.Store.(core.RoomStore); ok {
+	if room, ok := core.As[core.RoomStore](s.Store); ok {
 		return roomStore{s, room}
 	}
 	return s
@@ -104,7 +104,7 @@ const maxDroppedBytes = 256
 
 // droppedBy describes the damaged last write that a store has dropped when it was opened, if any.
 func droppedBy(store core.Store) string {
-	own, ok := store.(interface{ Dropped() error })
+	own, ok := core.As[interface{ Dropped() error }](store)
 	if !ok || own.Dropped() == nil {
 		return ""
 	}

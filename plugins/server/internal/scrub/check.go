@@ -84,7 +84,7 @@ func (s *Scrubber) checkSnapshot(g core.GroupID, meta core.SnapshotMeta) error {
 // checkLog returns the damage of the store, and its first error. That is no core.ErrCorrupt if the
 // only damaged entries are of closed replicas, which have a finding and a repair of their own.
 func (s *Scrubber) checkLog() ([]core.Damage, error) {
-	store, ok := s.config.Store.(core.CheckedStore)
+	store, ok := core.As[core.CheckedStore](s.config.Store)
 	if !ok {
 		if why := s.config.Unchecked(); why != "" {
 			return nil, errors.New(why)

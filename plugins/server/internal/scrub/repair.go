@@ -135,7 +135,7 @@ func (s *Scrubber) replaceSnapshot(g core.GroupID, i core.Index) error {
 // repairLog has the node drop the damaged entries, and then the store repair its files. A check
 // decides whether that has succeeded.
 func (s *Scrubber) repairLog(d *damage) error {
-	store, ok := s.config.Store.(core.CheckedStore)
+	store, ok := core.As[core.CheckedStore](s.config.Store)
 	if !ok {
 		return errPermanent
 	}
@@ -196,7 +196,7 @@ func (s *Scrubber) Rescue(removal error, isCured func() bool) error {
 			err = s.config.Files.Rewrite(name)
 		}
 	}
-	if store, ok := s.config.Store.(core.CheckedStore); ok && err == nil {
+	if store, ok := core.As[core.CheckedStore](s.config.Store); ok && err == nil {
 		err = store.Repair(func(int) error { return nil })
 	}
 	if !isFatal(err) && isCured() {
