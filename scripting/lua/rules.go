@@ -212,6 +212,8 @@ type Rules struct {
 
 	// CallableMetamethods lets a metamethod be a table with __call. Otherwise it must be a function.
 	CallableMetamethods bool
+	// Migrations replaces the fields migrate, convert and rollback of a script by the list migrations.
+	Migrations bool
 }
 
 // RulesOf returns the rules of a version of the language, from 6 on.
@@ -275,6 +277,7 @@ func RulesOf(version uint32) Rules {
 		SecretRandom:        since13,
 		DottedModules:       since13,
 		CallableMetamethods: since13,
+		Migrations:          since13,
 	}
 }
 

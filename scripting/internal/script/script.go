@@ -46,6 +46,8 @@ type Script struct {
 	Lookups           map[string]int       // queries that only look up a key, and its collection
 	Stores, StoresAll map[string]*Store    // commands that only set items
 
+	Migrations []Migration // with lua.Rules.Migrations
+
 	// Convert returns the new form of a row of a map that Converts. It has the limits of a call.
 	Convert func(number int, row state.Pair) (val string, _ *core.Failure)
 
