@@ -3,6 +3,7 @@ package lua
 import (
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/yuin/gopher-lua/ast"
 )
@@ -30,6 +31,8 @@ type proto struct {
 	number     int      // its place in Syntax.Functions
 	writes     []write
 	body       stmt
+
+	readsLo, readsHi int // its part of Program.reads, with those of inner functions
 }
 
 // source has the name of a file, which Program.Rename may change.
@@ -38,6 +41,10 @@ type source struct {
 	profile      *Profile // may be nil
 	syntax       *Syntax  // receives the tree; may be nil
 	requires     []string // see Requires
+
+	text     []byte
+	once     sync.Once
+	outlines []*outline // by proto.number; see proto.outline
 }
 
 // compiler compiles one file.
@@ -134,7 +141,7 @@ func (c *compiler) function(
 		f.level = c.f.level + 1
 	}
 	c.f, c.functions = f, append(c.functions, parameters)
-	number := len(c.functions) - 1
+	number, readsLo := len(c.functions)-1, len(c.globals.reads)
 	var boxed []uint8
 	names := slices.Concat(self, parameters.Names)
 	for i, name := range names {
@@ -170,7 +177,7 @@ func (c *compiler) function(
 	p := &proto{
 		file: c.file, line: line, cost: cost, delegates: delegates, uses: f.uses, names: names,
 		parameters: f.parameters, vararg: f.vararg, captures: f.captures, writes: f.writes,
-		captured: f.captured, number: number,
+		captured: f.captured, number: number, readsLo: readsLo, readsHi: len(c.globals.reads),
 		body: wide(f.parameters+len(boxed), run), height: callHeight + int64(f.maxNesting)*nestingHeight,
 	}
 	if f.outer != nil {

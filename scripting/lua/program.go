@@ -118,6 +118,7 @@ func (p *Program) Place(err error) (file string, line int, message string) {
 }
 
 func compileFile(file File, named *source, globals *names) (p *proto, last int, err error) {
+	named.text = file.Text
 	source, gotoName, err := scan(named, withoutShebang(file.Text))
 	if err != nil {
 		return nil, 0, err

@@ -2,6 +2,7 @@ package language
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -29,6 +30,40 @@ func Inspect(s *script.Script) *Inspection {
 // Function returns a function of the table that the script has returned, or nil.
 func (n *Inspection) Function(kind script.Kind, name string) lua.Value {
 	return n.s.functionOf(kind, name)
+}
+
+// MigrationFunction is a function of a migration.
+type MigrationFunction struct {
+	Value     lua.Value
+	Map       int  // for convert and revert; else -1
+	IsReverse bool // it is rollback or revert
+	IsLast    bool // it belongs to the last migration
+}
+
+// MigrationFunctions returns the functions of all migrations, in the order of those. The fields of
+// earlier versions of the language count as one migration.
+func (n *Inspection) MigrationFunctions() (all []MigrationFunction) {
+	s, list := n.s, n.s.migrations
+	if list == nil {
+		list = []migration{{
+			migrate: s.others[script.Migrate], rollback: s.others[script.Rollback],
+			convert: maps.Collect(slices.All(s.converters)),
+		}}
+	}
+	for i, m := range list {
+		add := func(f lua.Value, number int, isReverse bool) {
+			if !f.IsNil() {
+				all = append(all, MigrationFunction{f, number, isReverse, i == len(list)-1})
+			}
+		}
+		for number := range s.Collections {
+			add(m.convert[number], number, false)
+			add(m.revert[number], number, true)
+		}
+		add(m.migrate, -1, false)
+		add(m.rollback, -1, true)
+	}
+	return all
 }
 
 // Signature returns the signature of a built-in function or a library's, and nil for other values.

@@ -46,6 +46,9 @@ func (s *interpreter) seesNulls(fn lua.Value) bool {
 // unusedNulls warns of the functions of json.with_nulls that only the script calls.
 func (s *interpreter) unusedNulls() (warnings []*bundle.ScriptError) {
 	entries := slices.Concat(s.others[:], s.converters, []lua.Value{s.allow})
+	for _, m := range s.migrations {
+		entries = append(entries, m.functions()...)
+	}
 	for _, named := range append(s.functions[:], s.internal, s.routes) {
 		entries = slices.AppendSeq(entries, maps.Values(named))
 	}

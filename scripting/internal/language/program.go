@@ -140,6 +140,9 @@ func (d *definition) read() error {
 	if t.Field("version").IsNil() {
 		d.refuse("the returned table has no version; add version = 1")
 	}
+	if list := t.Field("migrations"); d.s.Rules.Migrations && !list.IsNil() {
+		d.migrations(list)
+	}
 	if len(d.s.routes) > 0 && d.s.Commands == nil {
 		d.s.Commands = map[string]script.Signature{}
 	}
@@ -170,6 +173,9 @@ func (d *definition) field(k, v lua.Value) {
 	}
 	if d.s.Rules.Additions8 && name == "routes" {
 		d.routes(v)
+		return
+	}
+	if d.s.Rules.Migrations && name == "migrations" { // read waits for the version
 		return
 	}
 	switch name {

@@ -6,6 +6,7 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -38,7 +39,6 @@ func (w *flow) enterAll(hasSamples bool) {
 	for _, s := range w.Schedules {
 		w.enterEntry(script.Command, s.Command, arguments{})
 	}
-	w.enterConverters()
 	w.enterMigrations()
 	w.visitAll()
 	for _, c := range w.loadedFunctions() {
@@ -53,41 +53,36 @@ func (w *flow) enterAll(hasSamples bool) {
 	w.visitAll()
 }
 
-// enterConverters records the rows that the functions of convert make of earlier ones.
-func (w *flow) enterConverters() {
-	for number, m := range w.Collections {
-		if !m.Converts {
-			continue
-		}
-		f := w.vm.Result().Table().Field("convert").Table().Field(m.Name)
-		if c, ok := w.closureOf(fact{value: f}); ok {
-			w.enterConverter(number, c)
+// enterMigrations gives the functions of migrations their frames.
+func (w *flow) enterMigrations() {
+	for _, m := range w.vm.MigrationFunctions() {
+		c, ok := w.closureOf(fact{value: m.Value})
+		switch {
+		case !ok:
+		case m.IsReverse:
+			w.rollbacks = append(w.rollbacks, w.enter(c, arguments{isOpen: true}))
+		case m.Map < 0:
+			w.upgrades = append(w.upgrades, w.enter(c, arguments{isOpen: true}))
+		default:
+			w.enterConverter(m, c)
 		}
 	}
 }
 
-func (w *flow) enterConverter(number int, c closure) {
-	args, d := arguments{isOpen: true}, w.rowType(number, "", "")
-	if d != nil {
+// enterConverter records the rows that a function of convert makes of earlier ones. Only those of
+// the last migration must have the declared type.
+func (w *flow) enterConverter(m language.MigrationFunction, c closure) {
+	args, d := arguments{isOpen: true}, w.rowType(m.Map, "", "")
+	if d != nil && m.IsLast {
 		args.list = []facts{tableOf(&shape{isOpen: true, declared: d, isRow: true})}
 	}
 	f := w.enter(c, args)
 	f.isCalledByNode, w.upgrades = true, append(w.upgrades, f)
-	w.rows[number].put(w.returned(&call{callee: f}, 0).without(unknownKind))
+	w.rows[m.Map].put(w.returned(&call{callee: f}, 0).without(unknownKind))
 	for _, node := range f.nodes {
-		if s, ok := node.(*ast.ReturnStmt); ok && len(s.Exprs) > 0 {
+		if s, ok := node.(*ast.ReturnStmt); ok && len(s.Exprs) > 0 && m.IsLast {
 			w.demands = append(w.demands, demand{site{f, s}, w.valueOf(f, s.Exprs[0]), d, true})
 		}
-	}
-}
-
-// enterMigrations gives migrate and rollback their frames.
-func (w *flow) enterMigrations() {
-	if c, ok := w.closureOf(fact{value: w.vm.Function(script.Migrate, "")}); ok {
-		w.upgrades = append(w.upgrades, w.enter(c, arguments{isOpen: true}))
-	}
-	if c, ok := w.closureOf(fact{value: w.vm.Function(script.Rollback, "")}); ok {
-		w.rollbacks = append(w.rollbacks, w.enter(c, arguments{isOpen: true}))
 	}
 }
 

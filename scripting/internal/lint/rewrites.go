@@ -34,7 +34,7 @@ func Rewrites(s Subject) (all []Rewrite) {
 	c, vm := newChecker(s, ""), language.Inspect(s.Script)
 	add := func(name string, value func() lua.Value) { all = append(all, c.rewrite(vm, name, value)) }
 	for _, m := range s.Collections {
-		if m.Converts {
+		if m.Converts && s.Migrations == nil {
 			add("convert."+m.Name, func() lua.Value {
 				return vm.Result().Table().Field("convert").Table().Field(m.Name)
 			})
