@@ -39,6 +39,7 @@ type Cluster struct {
 
 	machine func(client.Request) (client.Reply, error) // see Running; replaces Answer
 	script  *scripting.Machine                         // answers for machine
+	log     []core.Entry                               // the entries that script has applied
 
 	mu     sync.Mutex
 	Config client.Config // passed to the last Connect
