@@ -29,6 +29,11 @@ type Identity struct {
 	Cluster string      `json:"cluster"`
 	Store   string      `json:"store"` // a different store would find an empty log and vote again
 
+	// UnusedStore is a store whose directory is to be deleted: the target of a conversion until its
+	// commit, and then the source; see Source.Convert. Earlier versions ignore it, and drop it when
+	// they write the file.
+	UnusedStore string `json:"unused_store,omitempty"`
+
 	// Machine is the plugin whose commands and snapshots the directory holds. It is empty until a
 	// machine has read the data of an earlier version.
 	Machine string `json:"machine,omitempty"`
@@ -107,6 +112,9 @@ func ReadIdentity(fsys vfs.FS, dir string) (found Identity, err error) {
 			path, found.Format, identityFormat, identityFormatWithReplicas)
 	case found.Node == 0 || found.Cluster == "" || found.Store == "":
 		return found, &core.CorruptError{Path: path, Offset: -1, Err: errors.New("a field is missing")}
+	case found.UnusedStore == found.Store || strings.ContainsAny(found.UnusedStore, `./\`):
+		return found, &core.CorruptError{Path: path, Offset: -1,
+			Err: fmt.Errorf("unused_store is %q, want another store", found.UnusedStore)}
 	}
 	return found, nil
 }

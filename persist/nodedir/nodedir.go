@@ -16,7 +16,8 @@
 // Each JSON file has a checksum in the format of persist/internal/jsonsum.
 //
 // The running node (plugins/server) and the commands for stopped nodes
-// (cli/internal/recovery/datadir) share it. It does not open stores.
+// (cli/internal/recovery/datadir) share it, and with it the copying of a log to another store; see
+// Source. It does not open stores itself.
 package nodedir
 
 import (

@@ -7,7 +7,6 @@
 //	backupurl      opens the URL of scheduled backups, and chooses among what is there
 //	backupset      reads and writes the file with the backups of all machines
 //	datadir        reads and changes the data directory of a stopped node
-//	migrate        copies one store to another
 //	machineplugin  loads a stored state into its machine plugin
 //
 // Package persist/archive has the format of an archive, and writes it.

@@ -13,8 +13,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
-	"github.com/tidelock-raft/tidelock/cli/internal/recovery/migrate"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
 
@@ -29,17 +29,16 @@ type Options struct {
 // New returns the command.
 func New(s program.Streams) *cli.Command {
 	return &cli.Command{
-		Name: "migrate-store", Usage: "move a stopped node's data to another store",
-		Description: "Copies terms, votes and logs from one store to another. DIR is the data\n" +
-			"directory of the node; if the two differ, the snapshots are copied, too, and no node\n" +
-			"starts on the source any more. To go back before the node has run, swap --from and\n" +
-			"--to. The target is valid only after it has been read back and compared.\n" +
-			"Both stores take their options as in a node. Then start the node with --store and\n" +
-			"the new name. Take one node at a time, and wait for tidelock ready --safe before\n" +
-			"each stop. Only with fewer than three voters or a machine with one replica,\n" +
-			"wait for cluster status instead.\n\n" +
-			"  tidelock migrate-store --from wal:data/node1 --to pebble:data/node1 --check\n" +
-			"  tidelock migrate-store --from wal:data/node1 --to pebble:data/node1",
+		Name: "migrate-store", Usage: "move a stopped node's data to another directory or store",
+		Description: "To change only the store, restart the node with another --store instead.\n\n" +
+			"Copies terms, votes and logs, reads them back, and leaves the source as it is. DIR is\n" +
+			"the data directory of the node; if the two differ, the snapshots are copied, too, and\n" +
+			"no node starts on the source any more. To go back before the node has run, swap --from\n" +
+			"and --to. Both stores take their options as in a node. Take one node at a time, and\n" +
+			"wait for tidelock ready --safe before each stop. Only with fewer than three voters or\n" +
+			"a machine with one replica, wait for cluster status instead.\n\n" +
+			"  tidelock migrate-store --from wal:data/node1 --to wal:/ssd/node1 --check\n" +
+			"  tidelock migrate-store --from wal:data/node1 --to wal:/ssd/node1",
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "from", Usage: "`STORE:DIR` to read"},
 			&cli.StringFlag{Name: "to", Usage: "`STORE:DIR` to write"},
@@ -83,7 +82,7 @@ func run(c *cli.Context, o Options) error {
 	return err
 }
 
-func sentence(o Options, r migrate.Report) string {
+func sentence(o Options, r nodedir.Amount) string {
 	what := fmt.Sprintf("groups: %d, entries: %d, data: %v;", r.Groups, r.Entries,
 		plugins.Bytes(r.Bytes))
 	if o.Check {

@@ -127,14 +127,13 @@ func TestUnreadableConfigurationIsRefused(t *testing.T) {
 	}
 }
 
-// The node needs the marks to find the old log of a store that its binary lacks.
-func TestBothStoresAreMarked(t *testing.T) {
+// The node needs the mark to find the old log of a store that its binary lacks.
+func TestOldLogStaysAndIsMarked(t *testing.T) {
 	dir := newDir(t)
 	want(t, dir, "migrate-store --from wal:DIR --to bbolt:DIR", "OK groups")
-	for _, name := range []string{"wal.store", "bbolt.store"} {
-		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
-			t.Error(err)
-		}
+	want(t, dir, "migrate-store --from bbolt:DIR --to wal:DIR", "is not empty")
+	if _, err := os.Stat(filepath.Join(dir, "wal.store")); err != nil {
+		t.Error(err)
 	}
 }
 

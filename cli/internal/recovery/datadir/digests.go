@@ -67,7 +67,7 @@ func AcceptReplay(dir, machine string) (done Accepted, err error) {
 // copyDigests copies the digests to another data directory. Without them, the node only warns.
 func (m *migration) copyDigests() error {
 	list, err := nodedir.ReadDigests(m.fs, m.from.Dir)
-	if m.directories() == 1 || err != nil {
+	if err != nil {
 		return nil
 	}
 	return nodedir.WriteDigests(m.fs, m.to.Dir, list)

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/recovery/migrate"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
@@ -75,12 +74,12 @@ func isMovedTo(owner nodedir.Identity, dir string) bool {
 
 // moveBack returns the node to m.former, once the log there has been read. It does not open the
 // source, whose store may be the reason to go back.
-func (m *migration) moveBack(ctx context.Context) (migrate.Report, error) {
+func (m *migration) moveBack(ctx context.Context) (nodedir.Amount, error) {
 	log, err := m.openCopy(ctx, m.to.Store, m.to.path())
 	if err != nil {
-		return migrate.Report{}, fmt.Errorf("open %v: %w", m.to, err)
+		return nodedir.Amount{}, fmt.Errorf("open %v: %w", m.to, err)
 	}
-	r, err := migrate.Compare(ctx, log, metered(m.meter, "reading the log", log))
+	r, err := m.source(log).Measure(ctx)
 	if err = closeAll(err, log); err != nil {
 		return r, fmt.Errorf("read %v: %w", m.to, err)
 	}

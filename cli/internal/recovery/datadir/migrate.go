@@ -11,7 +11,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
-	"github.com/tidelock-raft/tidelock/cli/internal/recovery/migrate"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
@@ -36,10 +35,6 @@ const (
 	newSuffix  = ".new"  // of the target until it is complete
 )
 
-// storeMark ends the name of an empty file that marks the directory of a store. By it, a node
-// reports an old log even if its binary lacks that store.
-const storeMark = ".store"
-
 // migration moves a store. Both data directories are locked.
 type migration struct {
 	fs       vfs.FS
@@ -54,13 +49,13 @@ type migration struct {
 }
 
 // Migrate copies the data of a stopped node to another store, in the same data directory or in
-// another one. The log of the source does not change. The target gets its name, and the directory
-// its identity, after the data were read back and compared; see handOver. A node that has not run
-// since returns to its former directory without a copy. With dry, nothing is written: the source is
-// read, and compared with the target if that has data. Errors: exit.ErrUsage, core.ErrCorrupt.
+// another one. The log of the source does not change. The identity names the target only after the
+// data were read back and compared. A node that has not run since returns to its former directory
+// without a copy. With dry, nothing is written: the source is read, and compared with the target if
+// that has data. Errors: exit.ErrUsage, core.ErrCorrupt.
 func Migrate(
 	ctx context.Context, from, to Place, stores Stores, dry bool, meter *progress.Meter,
-) (migrate.Report, error) {
+) (nodedir.Amount, error) {
 	defer meter.Clear()
 	m := &migration{
 		fs: vfs.OS(), from: from, to: to, stores: stores, scratch: to.Dir, dry: dry, meter: meter,
@@ -71,16 +66,16 @@ func Migrate(
 			err = plugins.Validate(plugins.Store, p.Store, options)
 		}
 		if err != nil {
-			return migrate.Report{}, err
+			return nodedir.Amount{}, err
 		}
 	}
 	err := m.begin()
-	var r migrate.Report
+	var r nodedir.Amount
 	if err == nil {
 		r, err = m.run(ctx)
 		err = errors.Join(err, m.clean())
 	}
-	if errors.Is(err, migrate.ErrDifferent) {
+	if errors.Is(err, nodedir.ErrDifferent) {
 		err = exit.Mark(err, core.ErrCorrupt)
 	}
 	return r, closeAll(err, m.locks...)
@@ -131,6 +126,9 @@ func (m *migration) begin() error {
 		m.scratch, err = os.MkdirTemp("", "tidelock-migrate-")
 		return err
 	}
+	if m.owner, err = m.owner.DeleteUnused(m.fs, m.from.Dir); err != nil {
+		return err
+	}
 	if len(dirs) == 1 {
 		return checkEmpty(m.to.path())
 	}
@@ -151,7 +149,7 @@ func (m *migration) lock(dir string) error {
 	return err
 }
 
-func (m *migration) run(ctx context.Context) (r migrate.Report, err error) {
+func (m *migration) run(ctx context.Context) (r nodedir.Amount, err error) {
 	if m.former != nil {
 		return m.moveBack(ctx)
 	}
@@ -159,101 +157,87 @@ func (m *migration) run(ctx context.Context) (r migrate.Report, err error) {
 		if err := m.clean(); err != nil {
 			return r, fmt.Errorf("remove the files of an earlier attempt: %w", err)
 		}
-		if err := m.markStores(); err != nil {
-			return r, fmt.Errorf("mark the stores: %w", err)
-		}
 	}
-	src, err := m.openCopy(ctx, m.from.Store, m.from.path())
+	store, err := m.openCopy(ctx, m.from.Store, m.from.path())
 	if err != nil {
 		return r, fmt.Errorf("open %v: %w", m.from, err)
 	}
-	defer func() { err = closeAll(err, src) }()
-	if m.dry {
+	defer func() { err = closeAll(err, store) }()
+	switch src := m.source(store); {
+	case m.dry:
 		return m.compare(ctx, src)
+	case m.directories() == 1:
+		return m.convert(ctx, src)
+	default:
+		return m.move(ctx, src)
 	}
-	building := m.to.path() + newSuffix
-	if r, err = m.write(ctx, building, src); err != nil {
-		return r, err
-	}
-	if m.directories() == 2 {
-		if err := m.copySnapshots(src); err != nil {
-			return r, fmt.Errorf("copy snapshots: %w", err)
-		}
-	}
-	return r, m.commit(building)
 }
 
-// markStores marks the source and the target, if they are in one data directory.
-func (m *migration) markStores() error {
-	if m.directories() == 2 {
-		return nil
-	}
-	for _, p := range []Place{m.from, m.to} {
-		if err := os.WriteFile(p.path()+storeMark, nil, 0o600); err != nil {
-			return err
-		}
-	}
-	return m.fs.SyncDir(m.to.Dir)
+// source returns a store whose progress the meter shows.
+func (m *migration) source(store core.Store) nodedir.Source {
+	return nodedir.Source{Store: store, Progress: func(step string, done, total int64) {
+		m.meter.Step(step+" the log", total, progress.Entries)
+		m.meter.Set(done)
+	}}
 }
 
-// write copies src to a new store, opens that again, and compares.
-func (m *migration) write(ctx context.Context, dir string, src core.Store) (migrate.Report, error) {
-	dst, err := m.stores.open(m.owner, m.to.Store, dir)
-	if err != nil {
-		return migrate.Report{}, fmt.Errorf("open %v: %w", m.to, err)
-	}
-	_, err = migrate.Copy(ctx, dst, metered(m.meter, "writing the log", src))
-	if err = closeAll(err, dst); err != nil {
-		return migrate.Report{}, fmt.Errorf("write to %v: %w", m.to, err)
-	}
-	if dst, err = m.stores.open(m.owner, m.to.Store, dir); err != nil {
-		return migrate.Report{}, fmt.Errorf("reopen %v: %w", m.to, err)
-	}
-	r, err := migrate.Compare(ctx, dst, metered(m.meter, "comparing", src))
-	if err = closeAll(err, dst); err != nil {
-		return r, fmt.Errorf("the copy to %v could not be verified, so the data stays in %v: %w", m.to,
-			m.from, err)
-	}
-	return r, nil
+// target returns a function that opens the target's store at a path.
+func (m *migration) target(path string) func() (core.Store, error) {
+	return func() (core.Store, error) { return m.stores.open(m.owner, m.to.Store, path) }
 }
 
 // compare compares src with the target, if that has data.
-func (m *migration) compare(ctx context.Context, src core.Store) (migrate.Report, error) {
+func (m *migration) compare(ctx context.Context, src nodedir.Source) (nodedir.Amount, error) {
 	if checkEmpty(m.to.path()) == nil {
-		return migrate.Compare(ctx, src, metered(m.meter, "reading the log", src))
+		return src.Measure(ctx)
 	}
 	dst, err := m.openCopy(ctx, m.to.Store, m.to.path())
 	if err != nil {
-		return migrate.Report{}, fmt.Errorf("open %v: %w", m.to, err)
+		return nodedir.Amount{}, fmt.Errorf("open %v: %w", m.to, err)
 	}
-	r, err := migrate.Compare(ctx, dst, metered(m.meter, "comparing", src))
+	r, err := src.Compare(ctx, dst)
 	return r, closeAll(err, dst)
 }
 
-// commit renames the new store, and then writes the runs, the replicas and the identity.
-func (m *migration) commit(building string) error {
+// convert converts the log as a node does at its start, but keeps the old log, and marks it.
+func (m *migration) convert(ctx context.Context, src nodedir.Source) (nodedir.Amount, error) {
+	r, err := src.Convert(ctx, m.fs, m.to.Dir, m.to.Store, m.target(m.to.path()))
+	if err == nil {
+		err = vfs.WriteFile(m.fs, m.from.path()+nodedir.StoreMark, nil)
+	}
+	if err != nil {
+		return r, fmt.Errorf("convert %v: %w", m.from, err)
+	}
+	m.owner.Store = m.to.Store
+	return r, m.owner.Write(m.fs, m.to.Dir)
+}
+
+// move copies the log and all other files to another data directory, and hands the node over.
+func (m *migration) move(ctx context.Context, src nodedir.Source) (nodedir.Amount, error) {
+	building := m.to.path() + newSuffix
+	r, err := src.Clone(ctx, m.target(building))
+	if err != nil {
+		return r, fmt.Errorf("the data stays in %v: copy to %v: %w", m.from, m.to, err)
+	}
+	if err := m.copySnapshots(src.Store); err != nil {
+		return r, fmt.Errorf("copy snapshots: %w", err)
+	}
 	if err := m.fs.Rename(building, m.to.path()); err != nil {
-		return fmt.Errorf("rename the new store: %w", err)
+		return r, fmt.Errorf("rename the new store: %w", err)
 	}
 	if err := m.fs.SyncDir(m.to.Dir); err != nil {
-		return fmt.Errorf("sync %s: %w", m.to.Dir, err)
+		return r, fmt.Errorf("sync %s: %w", m.to.Dir, err)
 	}
 	if err := errors.Join(m.copyRuns(), m.copyReplicas(), m.copyDigests()); err != nil {
-		return err
+		return r, err
 	}
 	target := m.owner
 	target.Store = m.to.Store
-	if m.directories() == 1 {
-		return target.Write(m.fs, m.to.Dir)
-	}
-	return m.handOver(target)
+	return r, m.handOver(target)
 }
 
-// copyReplicas copies the list of replicas to another data directory, if there is one.
+// copyReplicas copies the list of replicas to another data directory.
 func (m *migration) copyReplicas() error {
-	if m.directories() == 1 {
-		return nil
-	}
 	replicas, err := nodedir.ReadReplicas(m.fs, m.from.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -267,9 +251,6 @@ func (m *migration) copyReplicas() error {
 // copyRuns copies the record of incarnations to another data directory, so that their numbers keep
 // increasing.
 func (m *migration) copyRuns() error {
-	if m.directories() == 1 {
-		return nil
-	}
 	runs, err := nodedir.ReadRuns(m.fs, m.from.Dir)
 	if err != nil || runs.Last == 0 {
 		return err

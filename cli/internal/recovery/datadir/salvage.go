@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/recovery/migrate"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
@@ -155,7 +154,7 @@ func (s intactStore) replace(
 	if err != nil {
 		return err
 	}
-	_, err = migrate.Copy(context.Background(), store, s)
+	_, err = nodedir.Source{Store: s}.Copy(context.Background(), store)
 	for _, g := range some {
 		if err == nil && !slices.Contains(s.groups, g) {
 			err = setSnapshotsAside(store, dir, g, suffix)

@@ -18,11 +18,6 @@ import (
 // UploadsName is the directory of the backups that are being restored, in a data directory.
 const UploadsName = "uploads"
 
-// storeMark ends the name of an empty file by which migrate-store says that the directory without
-// that suffix is of a store. Other directories may be the operator's, and why advises to remove
-// what is set aside.
-const storeMark = ".store"
-
 // maxAsideNames bounds core.DiskUsage.SetAsideNames.
 const maxAsideNames = 64
 
@@ -74,7 +69,7 @@ func RemoveExpiredToken(fsys vfs.FS, dir string, now int64) error {
 type Layout struct {
 	Dir    string
 	Store  string   // the one that the identity names
-	Stores []string // the names of stores whose directories may lack a storeMark
+	Stores []string // the names of stores whose directories may lack a nodedir.StoreMark
 }
 
 // survey is a run of Layout.Usage.
@@ -137,7 +132,8 @@ func (s *survey) list(dir string) (names []string) {
 // migrate-store has left: its source, or its copy or target if it was interrupted.
 func (s *survey) isUnusedStore(name string) bool {
 	store := strings.TrimSuffix(strings.TrimSuffix(name, ".copy"), ".new")
-	return (slices.Contains(s.Stores, store) || s.isMark(store+storeMark)) && len(s.list(name)) > 0
+	isStore := slices.Contains(s.Stores, store) || s.isMark(store+nodedir.StoreMark)
+	return isStore && len(s.list(name)) > 0
 }
 
 // isRenamed reports whether one of the names in the data directory is a directory that the operator
@@ -146,7 +142,7 @@ func (s *survey) isRenamed(name string, names []string) bool {
 	known := append([]string{s.Store, nodedir.Snapshots("")}, s.Stores...)
 	for _, other := range names {
 		if s.isMark(other) {
-			known = append(known, strings.TrimSuffix(other, storeMark))
+			known = append(known, strings.TrimSuffix(other, nodedir.StoreMark))
 		}
 	}
 	words := func(name string) string { return nonLetters().ReplaceAllString(" "+name+" ", " ") }
@@ -155,7 +151,7 @@ func (s *survey) isRenamed(name string, names []string) bool {
 }
 
 func (s *survey) isMark(name string) bool {
-	if !strings.HasSuffix(name, storeMark) {
+	if !strings.HasSuffix(name, nodedir.StoreMark) {
 		return false
 	}
 	info, err := os.Lstat(s.path(name))

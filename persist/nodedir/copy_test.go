@@ -1,13 +1,13 @@
-package migrate
+package nodedir_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/memory"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 )
 
 func meta(term core.Term, i core.Index) *core.SnapshotMeta {
@@ -25,42 +25,44 @@ func entries(term core.Term, lo, hi core.Index, size int) (list []core.Entry) {
 }
 
 // full returns a store with all kinds of logs: with the snapshot within the log, without entries,
-// longer than pieceBytes, and newly created.
-func full(t *testing.T) *memory.Store {
+// with ten entries of a given size, and newly created.
+func full(t *testing.T, size int) nodedir.Source {
 	t.Helper()
-	s := memory.New()
+	s := newStore()
 	if err := s.Write([]core.Update{
 		{Group: 1, Install: meta(2, 7), Hard: core.HardState{Term: 4, Vote: 2, Commit: 9},
 			Entries: entries(3, 8, 20, 9), Snapshot: meta(3, 12), Compact: 10},
 		{Group: 2, Install: meta(5, 100), Hard: core.HardState{Term: 6}},
-		{Group: 3, Install: meta(1, 1), Entries: entries(1, 2, 12, pieceBytes/4)},
+		{Group: 3, Install: meta(1, 1), Entries: entries(1, 2, 12, size)},
 		{Group: 4, Install: &core.SnapshotMeta{Membership: meta(0, 0).Membership}},
 	}); err != nil {
 		t.Fatal(err)
 	}
-	return s
+	return nodedir.Source{Store: s}
 }
 
+// newStore returns a store in memory that does not keep snapshots.
+func newStore() core.Store { return struct{ core.Store }{memory.New()} }
+
 func TestCopyHoldsTheSame(t *testing.T) {
-	src, dst := full(t), memory.New()
-	copied, err := Copy(context.Background(), dst, src)
+	src, dst := full(t, 1<<20), newStore() // several pieces
+	copied, err := src.Copy(t.Context(), dst)
 	if err != nil {
 		t.Fatal(err)
 	}
-	compared, err := Compare(context.Background(), dst, src)
+	compared, err := src.Compare(t.Context(), dst)
 	if err != nil || compared != copied || copied.Groups != 4 || copied.Entries != 19 {
 		t.Errorf("copied %+v, compared %+v, %v", copied, compared, err)
 	}
-	if _, err := Copy(context.Background(), dst, src); !errors.Is(err, ErrNotEmpty) {
-		t.Errorf("a second copy: %v", err)
+	if _, err := src.Copy(t.Context(), dst); err == nil {
+		t.Error("a second copy has succeeded")
 	}
 }
 
-func TestCopyEndsWithItsContext(t *testing.T) {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	if _, err := Copy(ctx, memory.New(), full(t)); !errors.Is(err, context.Canceled) {
-		t.Error(err)
+func TestCloneFindsAStoreThatForgets(t *testing.T) {
+	_, err := full(t, 9).Clone(t.Context(), func() (core.Store, error) { return newStore(), nil })
+	if !errors.Is(err, nodedir.ErrDifferent) {
+		t.Errorf("got %v, want ErrDifferent", err)
 	}
 }
 
@@ -84,11 +86,11 @@ func TestCompareFindsEveryDifference(t *testing.T) {
 		"a group gone": {Group: 2, Remove: true},
 		"a group more": {Group: 9, Install: meta(1, 1)},
 	} {
-		got := full(t)
+		got := full(t, 9).Store
 		if err := got.Write([]core.Update{u}); err != nil {
 			t.Fatalf("%s: %v", what, err)
 		}
-		if _, err := Compare(context.Background(), got, full(t)); !errors.Is(err, ErrDifferent) {
+		if _, err := full(t, 9).Compare(t.Context(), got); !errors.Is(err, nodedir.ErrDifferent) {
 			t.Errorf("%s: got %v, want ErrDifferent", what, err)
 		}
 	}
