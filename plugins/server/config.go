@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
@@ -88,9 +89,13 @@ type Config struct {
 	Webhooks map[string]Webhook // the senders of signed requests, by name; default none
 
 	Transports []Plugin // default tcp; an address without TRANSPORT:// belongs to the first
-	Store      Plugin   // default wal
+	Store      Plugin   // default wal; if it is named, the start converts the log of another store
 	Machine    Plugin   // default lua
 	APIs       []Plugin // client APIs; default all that are built in
+
+	// OptionsOf returns the options of a plugin that is not chosen, such as the store whose log is
+	// converted; default: it has its defaults.
+	OptionsOf func(kind plugins.Kind, name string) map[string]string
 
 	Seed            uint64        // seeds all random choices; default random
 	Tick            time.Duration // the unit of the next two; default 10ms
@@ -151,7 +156,8 @@ type Config struct {
 	agent    *discovery.Agent // nil: the node runs without discovery
 	giveUp   func(error)      // makes Run return before the node has stopped; see watchStop
 
-	isTransient bool // it runs with discovery, and with neither ID nor Discovery.Learner
+	isDefaultStore bool // Store.Name was empty
+	isTransient    bool // it runs with discovery, and with neither ID nor Discovery.Learner
 }
 
 // Limits of a Config.
@@ -193,7 +199,9 @@ func (c Config) complete() (Config, error) {
 	if len(c.Transports) == 0 {
 		c.Transports = []Plugin{{Name: defaults.Transport}}
 	}
-	c.Store.Name = cmp.Or(c.Store.Name, defaults.Store)
+	if c.Store.Name == "" {
+		c.Store.Name, c.isDefaultStore = defaults.Store, true
+	}
 	c.Machine.Name = cmp.Or(c.Machine.Name, defaults.Machine)
 	c.Tick = cmp.Or(c.Tick, defaults.Tick)
 	c.Election = cmp.Or(c.Election, defaults.Election)

@@ -20,10 +20,11 @@ const (
 
 // loading is the progress of an attempt to start.
 type loading struct {
-	opened, read atomic.Int64  // bytes of snapshots
-	keepsPromise atomic.Bool   // see records.Records.Promise
-	isLong       chan struct{} // signalled while opened is at least longLoadBytes
-	stop         func()        // ends the reports; it may be called again
+	opened, read atomic.Int64           // bytes of snapshots
+	keepsPromise atomic.Bool            // see records.Records.Promise
+	conversion   atomic.Pointer[string] // how far that of the log has come; nil: there is none
+	isLong       chan struct{}          // see report
+	stop         func()                 // ends the reports; it may be called again
 }
 
 // watchStart begins an attempt to start. Once that takes long, its progress is logged, and the
@@ -57,15 +58,29 @@ func (w *waiting) watchStart() {
 func (l *loading) count(opened, read int64) {
 	l.read.Add(read)
 	if l.opened.Add(opened) >= longLoadBytes {
-		select {
-		case l.isLong <- struct{}{}:
-		default: // already signalled
-		}
+		l.report()
+	}
+}
+
+// convert notes how far the conversion of the log has come; nil: it has ended.
+func (l *loading) convert(progress *string) {
+	l.conversion.Store(progress)
+	l.report()
+}
+
+// report announces progress of a start that is known to take long.
+func (l *loading) report() {
+	select {
+	case l.isLong <- struct{}{}:
+	default: // already signalled
 	}
 }
 
 // String describes the progress.
 func (l *loading) String() string {
+	if progress := l.conversion.Load(); progress != nil {
+		return *progress
+	}
 	if l.keepsPromise.Load() {
 		return "waiting for a lease to end that rests on the previous --election"
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/retained"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
 	"github.com/tidelock-raft/tidelock/plugins/internal/space"
@@ -112,7 +111,7 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 		return nil, err
 	}
 	machineDir := c.machineDir()
-	store, err := plugins.OpenStore(c.Store.Name, c.env(), c.Store.Options)
+	store, err := c.openStore()
 	if err != nil {
 		return nil, err
 	}

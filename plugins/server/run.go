@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/internal/space"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/problems"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
 )
@@ -99,8 +100,24 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Host, 
 	if err != nil {
 		return err
 	}
+	r, err := c.claimDir(ctx, disk, w.loading)
+	if err != nil {
+		return err
+	}
+	if c.StoreFS == nil {
+		c.StoreFS = r.StoreFS()
+	}
+	p, err := openParts(c, fsys, disk, r)
+	if err == nil {
+		err = p.runWithLeaderCalls(ctx, w, started)
+	}
+	return advise(nodedir.Damaged(err, c.Dir), c.Dir)
+}
+
+// openRecords opens the records of the data directory, whose log is kept by c.Store.
+func (c Config) openRecords(disk *space.Disk) (*records.Records, error) {
 	r, err := records.Open(records.Config{
-		FS: fsys, Dir: c.Dir, Node: c.ID, Cluster: c.Cluster, Store: c.Store.Name,
+		FS: c.fs(), Dir: c.Dir, Node: c.ID, Cluster: c.Cluster, Store: c.Store.Name,
 		Machine: c.Machine.Name, MakeRoom: disk.Release,
 		Repaired: func(path string) {
 			c.Log.Warn("a bit of a file had flipped, and was corrected: check the disk", "file", path)
@@ -112,19 +129,9 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Host, 
 		},
 	})
 	if err != nil {
-		return advise(asConfigError(err), c.Dir)
+		return nil, advise(asConfigError(err), c.Dir)
 	}
-	if err := c.checkTLSKept(r.Identity().PeerTLS); err != nil {
-		return err
-	}
-	if c.StoreFS == nil {
-		c.StoreFS = r.StoreFS()
-	}
-	p, err := openParts(c, fsys, disk, r)
-	if err == nil {
-		err = p.runWithLeaderCalls(ctx, w, started)
-	}
-	return advise(nodedir.Damaged(err, c.Dir), c.Dir)
+	return r, c.checkTLSKept(r.Identity().PeerTLS)
 }
 
 // checkPlugins checks the names and options of the plugins, and the certificates, before the node

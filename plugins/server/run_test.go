@@ -237,7 +237,6 @@ func TestDirectoryOfAnotherNodeNamesTheField(t *testing.T) {
 	for field, change := range map[Field]func(*Config){
 		"ID":      func(c *Config) { c.ID = 2 },
 		"Cluster": func(c *Config) { c.Cluster = "x" },
-		"Store":   func(c *Config) { c.Store.Name = "bbolt" },
 	} {
 		other := c
 		change(&other)

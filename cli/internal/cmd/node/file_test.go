@@ -219,7 +219,7 @@ func TestPrintPrintsAFileThatSetsTheSame(t *testing.T) {
 		}
 	}
 	want, _, _ := run(t, "--config c.ini --id 2 --cluster a;b --tick 5ms")
-	want.Log, want.Version, want.Monitor = nil, "", nil
+	want.Log, want.Version, want.Monitor, want.OptionsOf = nil, "", nil, nil
 	saved(t, out)
 	got, code, text := run(t, "--config c.ini")
 	if code != exit.OK {

@@ -95,6 +95,12 @@ func (o Options) config(c *settings) (server.Config, error) {
 		APITLS:     tlsflags.API(c.Context), Insecure: c.Bool("insecure"),
 		PeerTLS: tlsflags.Peers(c.Context), CheckFiles: c.Duration("check-files"),
 		AutoInit: c.Bool("auto-init"),
+		OptionsOf: func(kind plugins.Kind, name string) map[string]string {
+			return choice(c.Context, kind, name).Options
+		},
+	}
+	if _, isSet := c.origins["store"]; !isSet {
+		config.Store.Name = "" // a forgotten flag converts no log
 	}
 	if err := cmp.Or(c.addDiscovery(&config), checkUnusedTLS(c.Context, config)); err != nil {
 		return config, err

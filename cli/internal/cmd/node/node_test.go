@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"log/slog"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -56,7 +57,7 @@ func check(t *testing.T, got, want server.Config) {
 	if got.Log == nil || got.Version == "" {
 		t.Errorf("got log %v, version %q", got.Log, got.Version)
 	}
-	got.Log, got.Version, got.Monitor = nil, "", nil
+	got.Log, got.Version, got.Monitor, got.OptionsOf = nil, "", nil, nil
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
@@ -67,10 +68,26 @@ func defaultConfig() server.Config {
 	return server.Config{
 		ID: 1, Cluster: "tidelock", Bind: "127.0.0.1", BasePort: 9000,
 		Transports: []server.Plugin{{Name: "tcp", Options: map[string]string{}}},
-		Store:      server.Plugin{Name: "wal", Options: map[string]string{}},
+		Store:      server.Plugin{Options: map[string]string{}},
 		Machine:    server.Plugin{Name: "lua", Options: map[string]string{}},
 		Tick:       10 * time.Millisecond, Election: 500 * time.Millisecond,
 		Retain: time.Hour, CheckFiles: 24 * time.Hour,
+	}
+}
+
+func TestStoreIsNamedOnlyIfItIsSet(t *testing.T) {
+	t.Chdir(t.TempDir())
+	text := "store = wal\n[store.bbolt]\nmap = 1MiB\n"
+	if err := os.WriteFile("c.ini", []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	got, _, _ := run(t, "--id 1 --config c.ini")
+	if former := got.OptionsOf("store", "bbolt"); got.Store.Name != "wal" || former["map"] != "1MiB" {
+		t.Errorf("got %+v, and %v for bbolt", got.Store, former)
+	}
+	got, _, _ = run(t, "--id 1 --store.wal.segment 1MiB")
+	if got.Store.Name != "" || got.Store.Options["segment"] != "1MiB" {
+		t.Errorf("without --store: got %+v", got.Store)
 	}
 }
 

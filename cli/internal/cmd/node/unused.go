@@ -9,12 +9,14 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/config/pluginflags"
 	"github.com/tidelock-raft/tidelock/plugins"
+	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
 // warnOfUnused warns of the options that a node has read and does not use.
 func (s *settings) warnOfUnused(c server.Config) {
-	warnOfIdlePlugins(s.Context, c.Log, plugins.Store, []server.Plugin{c.Store})
+	store := server.Plugin{Name: cmp.Or(c.Store.Name, defaults.Store)}
+	warnOfIdlePlugins(s.Context, c.Log, plugins.Store, []server.Plugin{store})
 	warnOfIdlePlugins(s.Context, c.Log, plugins.Machine, []server.Plugin{c.Machine})
 	warnOfIdlePlugins(s.Context, c.Log, plugins.Transport, c.Transports)
 	warnOfIdlePlugins(s.Context, c.Log, plugins.API, c.APIs)
@@ -30,6 +32,10 @@ func (s *settings) warnOfUnused(c server.Config) {
 func warnOfIdlePlugins(
 	c *cli.Context, log *slog.Logger, kind plugins.Kind, chosen []server.Plugin,
 ) {
+	warning := "an option is not used, because its plugin is not chosen"
+	if kind == plugins.Store {
+		warning += ", except to convert its log"
+	}
 	for _, p := range plugins.List(kind) {
 		isIt := func(other server.Plugin) bool { return other.Name == p.Name }
 		if len(chosen) == 0 || slices.ContainsFunc(chosen, isIt) {
@@ -37,8 +43,7 @@ func warnOfIdlePlugins(
 		}
 		for _, o := range p.Options {
 			if name := pluginflags.Name(kind, p.Name, o.Name); c.String(name) != "" {
-				log.Warn("an option is not used, because its plugin is not chosen", "option", name,
-					string(kind), c.String(string(kind)))
+				log.Warn(warning, "option", name, string(kind), c.String(string(kind)))
 			}
 		}
 	}

@@ -9,21 +9,17 @@ import (
 
 // The jobs of docs/operate/plugins.md and upgrade.md.
 
-// swapStore moves the node of a host from wal to another store, with a program that has both.
-func (s *site) swapStore(h *computer, program, store string) {
+// swapStore restarts the node of a host with another store than wal.
+func (s *site) swapStore(h *computer, store string) {
 	s.t.Helper()
-	h.stop()
-	h.flags = h.run("%s migrate-store --from wal:%s --to %s:%[2]s", program, h.data(), store).
-		find(`^OK .*Start the node with (--store \w+)`)
-	h.start()
-	h.awaitProbe("readyz")
-	s.awaitHealth()
-	h.run("rm -r %s/wal", h.data()).ok()
+	h.flags = "--store " + store
+	h.restart()
+	h.run("test -d %s/%s -a ! -e %[1]s/wal", h.data(), store).ok()
 }
 
 func storeJob(s *site) {
 	for i, h := range s.hosts {
-		s.swapStore(h, "tidelock", []string{"pebble", "bbolt"}[i%2])
+		s.swapStore(h, []string{"pebble", "bbolt"}[i%2])
 	}
 	s.founder.restart()
 	s.awaitNoFinding()
@@ -82,7 +78,7 @@ func pigeonJob(s *site) {
 func sqliteJob(s *site) {
 	for _, h := range s.hosts {
 		h.program = "sqlitestore node"
-		s.swapStore(h, "sqlitestore", "sqlite")
+		s.swapStore(h, "sqlite")
 	}
 	s.founder.restart()
 	s.awaitNoFinding()

@@ -61,8 +61,6 @@ func TestMigrateStoreNodeByNode(t *testing.T) {
 	check(t, tool("--from", wal, "--to", pebble), exit.Usage, "stop the node first")
 	for _, n := range c.Nodes() {
 		n.Stop(t)
-		check(t, n.Launch(t, "--store", "pebble"), exit.Usage, "tidelock migrate-store --from wal:"+
-			n.Dir+" --to pebble:"+n.Dir)
 		move := []string{"--from", "wal:" + n.Dir, "--to", "pebble:" + n.Dir}
 		before := contents(t, filepath.Join(n.Dir, "wal"))
 		check(t, tool(append(move, "--check")...), exit.OK, "OK groups: 1, ")
@@ -79,6 +77,7 @@ func TestMigrateStoreNodeByNode(t *testing.T) {
 	c.Settled(t, 3)
 	one.Stop(t)
 	check(t, tool("--from", pebble, "--to", wal), exit.Usage, "is not empty")
+	check(t, one.Launch(t, "--store", "wal"), exit.Usage, "To start as before, set --store to pebble")
 	moved := filepath.Join(c.Dir, "elsewhere")
 	check(t, tool("--from", pebble, "--to", "bbolt:"+moved), exit.OK, "--data "+moved)
 	check(t, one.Launch(t), exit.Usage, "migrate-store --from bbolt:"+moved+" --to "+pebble)

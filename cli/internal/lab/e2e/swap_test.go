@@ -19,16 +19,8 @@ func TestStoresAreSwappedUnderLoad(t *testing.T) {
 	y := newTally(t, c)
 	stop := y.load(t, 4)
 	for id, store := range map[int]string{1: "bbolt", 2: "pebble"} {
-		n := c.nodes[id-1]
 		y.more(t, 100)
-		if code := n.Stop(t); code != exit.OK {
-			t.Fatalf("node %d ended with code %d", n.ID, code)
-		}
-		check(t, programs.Start(t, c.Dir, "tidelock", "migrate-store", "--from", "wal:"+n.Dir,
-			"--to", store+":"+n.Dir), exit.OK, "Start the node with --store "+store)
-		n.args = append(n.args, "--store", store)
-		n.Restart(t)
-		c.follows(t, n)
+		c.roll(t, c.nodes[id-1], "--store", store)
 	}
 	y.more(t, 100)
 	stop()

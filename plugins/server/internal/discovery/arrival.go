@@ -70,7 +70,7 @@ func list(c *Config, except string) (l listing) {
 		if d != nil && d.Removed {
 			l.hasData = true
 			fmt.Fprintln(sum, d.Disk)
-		} else if listFiles(sum, c, path) {
+		} else if listFiles(sum, c, path, d) {
 			l.hasData = true
 			if d == nil {
 				l.unowned = path
@@ -83,10 +83,13 @@ func list(c *Config, except string) (l listing) {
 
 // listFiles describes the files of a data directory to w, and reports whether any has data. In the
 // data path itself, it leaves out the files that are not those of a node.
-func listFiles(w io.Writer, c *Config, dir string) (hasFiles bool) {
+func listFiles(w io.Writer, c *Config, dir string, d *directory) (hasFiles bool) {
 	ownNames := []string{
 		".", nodedir.IdentityName, nodedir.RunsName, nodedir.ReplicasName, c.Store,
 		nodedir.Snapshots(""), nodedir.Retained(""),
+	}
+	if d != nil { // the log may be of another store, and be converted
+		ownNames = append(ownNames, d.Store)
 	}
 	n := 0
 	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {

@@ -81,9 +81,8 @@ func checkOwner(found nodedir.Identity, c Config) error {
 			path, found.Cluster, c.Cluster)
 	case found.Store != c.Store:
 		return otherOwner("Store", "%s: the log is kept by store %s, but this node is configured for "+
-			"%s; to keep it, add --store %s; to move it: tidelock migrate-store --from %s --to %s",
-			path, found.Store, c.Store, quote.Shell(found.Store),
-			quote.Shell(found.Store+":"+dir), quote.Shell(c.Store+":"+dir))
+			"%s; to keep it, add --store %s; to convert it, add --store %s",
+			path, found.Store, c.Store, quote.Shell(found.Store), quote.Shell(c.Store))
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func TestDirectoryOfAnotherIsLeftAlone(t *testing.T) {
 			`the directory belongs to cluster "tidelock", this node to "x"`},
 		{func(c *Config) { c.Store = "bbolt" },
 			"the log is kept by store wal, but this node is configured for bbolt; to keep it, add " +
-				"--store wal; to move it: tidelock migrate-store --from wal:d --to bbolt:d"},
+				"--store wal; to convert it, add --store bbolt"},
 	} {
 		fsys := fsForTest(t)
 		config := configForTest(fsys)

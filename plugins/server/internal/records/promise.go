@@ -8,8 +8,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
-// ErrInterrupted is returned by Promise if its context ends. Nothing has changed then.
-var ErrInterrupted = errors.New("the node was stopped while it waited for an earlier lease to end")
+// ErrInterrupted is the error of a start whose context has ended. Nothing has changed then.
+var ErrInterrupted = errors.New("the node was stopped while it was starting")
 
 // Promise sets how long the next incarnation refuses votes after its start, and after a message
 // from a leader. If the previous incarnation has promised more, a leader may still rely on that, so

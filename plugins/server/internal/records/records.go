@@ -165,6 +165,19 @@ func (r *Records) begin(store core.Store, now time.Time) error {
 	return r.save(next)
 }
 
+// CheckSource checks the log before it is converted, as Begin does. It records a write that the
+// store has dropped, which the next store cannot know of. Errors: core.ErrCorrupt.
+func (r *Records) CheckSource(store core.Store) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := r.runs
+	next.Dropped = droppedBy(store)
+	if err := r.runs.Check(store, r.dir, r.owner); err != nil || next.Dropped == "" || next.Last == 0 {
+		return err
+	}
+	return r.save(next)
+}
+
 // maxFirstOffset bounds the random part of the number of a first incarnation.
 const maxFirstOffset = 1 << 24
 
