@@ -155,6 +155,9 @@ type NodeStatus struct {
 
 	ClusterName string `json:"cluster_name,omitempty"` // the name from which Cluster is derived
 	Transport   string `json:"transport,omitempty"`    // plugin name; a list if there are several
+	Store       string `json:"store,omitempty"`        // plugin name
+	// Dials has the other transports, by which the node reaches the peers that run them.
+	Dials []string `json:"dials,omitempty"`
 
 	Access bool `json:"access,omitempty"` // access control is on
 	// HasMachineGrants is set if access control is on, and a user has a role for only some machines.

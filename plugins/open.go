@@ -12,7 +12,8 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// Env is what a plugin gets from its node. Inbox and Verifier are only set for transports.
+// Env is what a plugin gets from its node. The fields from Inbox to Spares are for
+// transports, and Listen is also for APIs.
 //
 // A machine must keep no state in Dir, because its state is rebuilt at every start; see
 // core.StateMachine. A node does not start while a machine has files there, and deletes none.
@@ -29,6 +30,13 @@ type Env struct {
 	// Verifier decides which peers to accept; nil: all. A transport that does not call it works, but
 	// does not detect a node with older data, or a node of another cluster with the same name.
 	Verifier core.PeerVerifier
+	// Incarnation is random for each start of a node, and the same for all its transports.
+	Incarnation uint64
+	// DialOnly asks for a transport that does not listen, to be one of Spares; see Plugin.DialsOnly.
+	DialOnly bool
+	// Spares are the other transports of the binary, by name, for dialling the peers that run them.
+	// They have no TLS, and only link.Config.Spares can use them, which adds that of its transport.
+	Spares map[string]core.Transport
 
 	Clients *Clients // for APIs; transports use APIAddr and ServeHTTP. Never nil
 }

@@ -35,6 +35,9 @@ type Plugin struct {
 	Name    string
 	Options []Option
 	Version int // of a Library; zero for other kinds
+	// DialsOnly is set for a transport that honours Env.DialOnly and Env.Spares. Its options declare
+	// that by a method DialsOnly(), as link.Options do.
+	DialsOnly bool
 
 	library core.Library
 	source  string // file:line that registered it
@@ -86,6 +89,7 @@ func register[C, P any](
 	r *Registry, kind Kind, name string, open func(Env, C) (P, error), source string,
 ) {
 	p := &Plugin{Kind: kind, Name: name, source: source}
+	_, p.DialsOnly = any(new(C)).(interface{ DialsOnly() })
 	p.check = func(options map[string]string) error { return decode(new(C), options) }
 	p.open = func(env Env, options map[string]string) (any, error) {
 		var c C

@@ -46,17 +46,16 @@ func Open(c link.Config, inbox core.Inbox) (*link.Transport, error) {
 }
 
 func open(c link.Config, inbox core.Inbox, security *tls.Config) (*link.Transport, error) {
+	if c.DialOnly { // the node runs another transport, and dials the peers that run this one
+		c.Listen = ":0"
+	}
 	socket, err := net.ListenPacket("udp", c.Listen)
 	if err != nil {
 		return nil, err
 	}
 	loft := &quic.Transport{Conn: socket}
 	config := &quic.Config{MaxIdleTimeout: silence, KeepAlivePeriod: silence / 6}
-	l, err := loft.Listen(security, config)
-	if err != nil {
-		return nil, errors.Join(err, socket.Close())
-	}
-	c.Listener = &listener{l, loft}
+	c.Network = "udp"
 	c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 		to, err := net.ResolveUDPAddr("udp", addr)
 		if err != nil {
@@ -75,7 +74,21 @@ func open(c link.Config, inbox core.Inbox, security *tls.Config) (*link.Transpor
 		}
 		return stream{s, conn}, nil
 	}
-	return tcp.Open(c, inbox)
+	if !c.DialOnly {
+		l, err := loft.Listen(security, config)
+		if err != nil {
+			return nil, errors.Join(err, socket.Close())
+		}
+		c.Listener = &listener{l, loft}
+	}
+	t, err := tcp.Open(c, inbox)
+	if err != nil {
+		return nil, errors.Join(err, loft.Close(), socket.Close())
+	}
+	if c.DialOnly { // no listener closes the socket
+		context.AfterFunc(t.Context(), func() { _, _ = loft.Close(), socket.Close() })
+	}
+	return t, nil
 }
 
 type listener struct {

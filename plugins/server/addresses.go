@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
 )
@@ -125,11 +126,11 @@ func (c *Config) completePeer(p *Peer, host string) (err error) {
 }
 
 // transportOf returns the index of the transport that an address belongs to, and the address
-// without its name.
+// without its name. One that names a spare is from before a swap, and belongs to the first.
 func (c Config) transportOf(f Field, address string) (int, core.Addr, error) {
 	at := 0
 	name, hostPort := core.Addr(address).Split()
-	if name != "" {
+	if name != "" && !slices.Contains(c.spareNames(), name) {
 		if at = slices.Index(c.transportNames(), name); at < 0 {
 			return 0, "", invalid(f, ": transport %s of %s is not running; running: %s", name, address,
 				strings.Join(c.transportNames(), ", "))
@@ -224,6 +225,24 @@ func (c Config) transportNames() []string {
 	var names []string
 	for _, transport := range c.Transports {
 		names = append(names, transport.Name)
+	}
+	return names
+}
+
+// spareNames returns the transports of the binary that the node does not run, and by which it dials
+// the peers that do. There are none unless its first transport can use them.
+func (c Config) spareNames() (names []string) {
+	running, isUsed := c.transportNames(), false
+	for _, p := range plugins.List(plugins.Transport) {
+		switch at := slices.Index(running, p.Name); {
+		case at == 0:
+			isUsed = p.DialsOnly
+		case at < 0 && p.DialsOnly:
+			names = append(names, p.Name)
+		}
+	}
+	if !isUsed {
+		return nil
 	}
 	return names
 }

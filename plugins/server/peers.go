@@ -14,7 +14,7 @@ func (p *parts) openTransport(inbox core.Inbox) (core.Transport, error) {
 	c := &p.config
 	open := peers.Config{
 		Env: c.env(), Coverage: c.tlsCoverage(), Records: p.records,
-		TraceRPC: c.TraceRPC, IsCutOff: c.IsCutOff,
+		TraceRPC: c.TraceRPC, IsCutOff: c.IsCutOff, Spares: c.spareNames(),
 	}
 	open.Env.Verifier = p.verifier()
 	open.Env.Clients = &plugins.Clients{APIAddr: p.cluster.APIAddr, ServeHTTP: p.serveHTTP}

@@ -33,6 +33,7 @@ func (p *parts) status(r *replicas.Replica) core.NodeStatus {
 	}
 	s.Zone, s.Issuers = c.Zone, p.issuers.Status()
 	s.ClusterName, s.Transport = c.Cluster, strings.Join(c.transportNames(), ",")
+	s.Store, s.Dials = c.Store.Name, c.spareNames()
 	s.Libraries = slices.Clone(p.libraries)
 	s.API, s.Flags = c.clientsAt(), c.sharedFlags()
 	s.Certificates = p.inspection.certificates(c, time.Now())

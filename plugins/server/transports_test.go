@@ -25,6 +25,7 @@ func TestEachTransportListensOnItsOwn(t *testing.T) {
 		{"tcp", "", "", "127.0.0.1:9001", "127.0.0.1:9001"},
 		{"grpc", "h:1", "", "h:1", "h:1"},
 		{"grpc", "grpc://h:1", "", "h:1", "h:1"},
+		{"tcp", "grpc://h:1", "http://h:1", "h:1", "http://h:1"}, // from before a swap
 		{"tcp,grpc", "grpc://h:1", "", "127.0.0.1:9001,grpc://h:1", "127.0.0.1:9001"},
 		{"tcp,grpc", "grpc://h:1, g:2", "", "g:2,grpc://h:1", "g:2"},
 		{"tcp,grpc", "tcp://g:2,grpc://h:2", "", "g:2,grpc://h:2", "g:2"},

@@ -89,7 +89,7 @@ func connect(ctx context.Context, t *Transport, to link.Target) (link.Session, e
 		if failed := dialErr.Load(); failed != nil {
 			return nil, *failed
 		}
-		return nil, &trouble.HandshakeError{Transport: "grpc", Err: err}
+		return nil, &trouble.HandshakeError{Err: err}
 	}
 	return s, nil
 }

@@ -98,7 +98,7 @@ func connect(ctx context.Context, t *Transport, to link.Target) (link.Session, e
 		if failed := dialErr.Load(); failed != nil {
 			return nil, *failed
 		}
-		return nil, &trouble.HandshakeError{Transport: "http", Err: err}
+		return nil, &trouble.HandshakeError{Err: err}
 	}
 	return s, nil
 }
@@ -300,10 +300,10 @@ func serve(t *Transport, l net.Listener) {
 		WriteTimeout: c.IdleTimeout + c.WriteTimeout, IdleTimeout: c.IdleTimeout,
 		MaxHeaderBytes: maxHeaderBytes, ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelWarn),
 		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
-			return context.WithValue(ctx, connKey{}, conn)
+			return context.WithValue(ctx, connKey{}, conn.(*requestConn).Conn)
 		},
 	}
-	_ = h.Serve(l) // returns when the listener is closed
+	_ = h.Serve(requestListener{l}) // returns when the listener is closed
 	_ = h.Close()
 	s.end()
 }

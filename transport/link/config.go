@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"time"
 
@@ -14,8 +15,8 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
-// Config configures a Transport. Node, Cluster and one of Listen and Listener are required; any
-// other zero field means its default.
+// Config configures a Transport. Node, Cluster and one of Listen, Listener and DialOnly are
+// required; any other zero field means its default.
 type Config struct {
 	Node    core.NodeID
 	Cluster core.ClusterID
@@ -44,6 +45,16 @@ type Config struct {
 	Listener net.Listener
 	// Dial replaces the TCP dialer. TLS runs on top of the connection that it returns.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
+	// Network names what Dial uses, such as udp, if that has the hosts and ports of TCP; default tcp.
+	// A peer that Dial does not reach is dialled only by the Spares of another network.
+	Network string
+	// Spares are transports whose Dial and Protocol this one uses for peers that do not answer its
+	// own, by name. Those that are not of this package are ignored. The caller closes them.
+	Spares map[string]core.Transport
+	// DialOnly opens a transport that does not listen, to be one of Spares. It closes Listener.
+	DialOnly bool
+	// Incarnation is sent in handshakes. The transports of a node share it; default a random one.
+	Incarnation uint64
 	// Verify, if set, checks on both sides that the other end of conn is node. With TLS it is called
 	// after the certificate was verified.
 	Verify func(conn net.Conn, node core.NodeID) error
@@ -64,7 +75,7 @@ func (c Config) Validate() error {
 		return errors.New("Config.Node is zero")
 	case c.Cluster == 0:
 		return errors.New("Config.Cluster is zero")
-	case c.Listen == "" && c.Listener == nil:
+	case c.Listen == "" && c.Listener == nil && !c.DialOnly:
 		return errors.New("Config.Listen is empty")
 	case min(c.QueueMessages, c.QueueBytes, c.MaxPeers, c.MaxInbound, c.MaxPending) < 0:
 		return errors.New("a limit in Config is negative")
@@ -89,6 +100,7 @@ func (c Config) orDefaults() Config {
 	c.RetryMax = max(cmp.Or(c.RetryMax, time.Second), c.RetryMin)
 	c.Limits = c.Limits.OrDefaults()
 	c.Version = cmp.Or(c.Version, Version)
+	c.Network, c.Incarnation = cmp.Or(c.Network, "tcp"), cmp.Or(c.Incarnation, rand.Uint64())
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}

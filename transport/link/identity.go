@@ -36,7 +36,7 @@ func (t *Transport) verifyIdentity(h Hello) (Status, error) {
 	return Accepted, nil
 }
 
-// errNoAddress is returned by probe if the address is unknown or belongs to another transport.
+// errNoAddress is returned by probe if the address is unknown or of an unknown transport.
 var errNoAddress = errors.New("link: the node has no known address for this transport")
 
 // probe returns the identity with which the node of a hello answers at an address. It connects by a
@@ -44,7 +44,7 @@ var errNoAddress = errors.New("link: the node has no known address for this tran
 // of another process which the identity does not tell from the sender: core.ErrRunsTwice.
 func (t *Transport) probe(h Hello, at core.Addr) (core.PeerIdentity, error) {
 	name, addr := at.Split()
-	if addr == "" || name != "" && name != t.protocol.Name {
+	if addr == "" || name != "" && name != t.protocol.Name && t.config.Spares[name] == nil {
 		return core.PeerIdentity{}, errNoAddress
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, min(probeTimeout, t.config.HandshakeTimeout/2))
@@ -52,9 +52,10 @@ func (t *Transport) probe(h Hello, at core.Addr) (core.PeerIdentity, error) {
 	var a Answer
 	prober := &Transport{
 		protocol: t.protocol, config: t.config, identity: t.identity, incarnation: t.incarnation,
-		dialled: map[*Conn]struct{}{}, ctx: ctx, probed: &a,
+		dialled: map[*Conn]struct{}{}, ctx: ctx, probed: &a, dialers: t.dialers,
 	}
-	session, err := t.protocol.Connect(ctx, prober, Target{Addr: addr, Node: h.From})
+	to := Target{Addr: addr, Node: h.From}
+	session, _, err := prober.connect(ctx, to, t.dialerFor(to), func(err error) error { return err })
 	if err == nil {
 		err = session.Close()
 	}
@@ -67,6 +68,16 @@ func (t *Transport) probe(h Hello, at core.Addr) (core.PeerIdentity, error) {
 			core.ErrRunsTwice, h.From)
 	}
 	return a.Identity, nil
+}
+
+// dialerFor returns the dialer with which the transport reaches a node, or will try to.
+func (t *Transport) dialerFor(to Target) int {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if p := t.peers[to]; p != nil {
+		return int(p.dialer.Load())
+	}
+	return 0
 }
 
 // closeConns closes the connections of a temporary transport.

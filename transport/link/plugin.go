@@ -27,6 +27,9 @@ type Options struct {
 	RetryMax         time.Duration `help:"maximum delay before reconnecting" default:"1s"`
 }
 
+// DialsOnly declares that the transport honours plugins.Env.DialOnly and plugins.Env.Spares.
+func (Options) DialsOnly() {}
+
 func (o Options) tls() secure.Peers {
 	return secure.Peers{
 		Files: secure.Files{Cert: o.TLSCert, Key: o.TLSKey, CA: o.TLSCA}, Mode: secure.Mode(o.TLSMode),
@@ -57,10 +60,15 @@ func Plugin(
 			QueueMessages: o.QueueMessages, QueueBytes: int(o.QueueBytes), MaxInbound: o.MaxInbound,
 			HandshakeTimeout: o.HandshakeTimeout, WriteTimeout: o.WriteTimeout,
 			IdleTimeout: o.IdleTimeout, RetryMin: o.RetryMin, RetryMax: o.RetryMax,
-			ServeHTTP: e.Clients.ServeHTTP,
+			ServeHTTP: e.Clients.ServeHTTP, Incarnation: e.Incarnation,
+			Spares: e.Spares, DialOnly: e.DialOnly,
 		}, e.Inbox)
 		if err != nil {
 			return nil, err
+		}
+		if e.DialOnly && t.listener != nil {
+			return nil, errors.Join(errors.New("the plugin must pass Config.DialOnly on to link.Open"),
+				t.Close())
 		}
 		isWeaker := t.identity == nil ||
 			t.config.TLSMode == secure.Optional && o.tls().Mode != secure.Optional

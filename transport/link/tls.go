@@ -9,7 +9,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/internal/socket"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -42,7 +41,7 @@ func (t *Transport) Dial(ctx context.Context, to Target) (*Conn, error) {
 }
 
 // encryptDialled makes the TLS handshake of a dialled connection.
-func (c *Conn) encryptDialled(ctx context.Context, to core.NodeID) error {
+func (c *Conn) encryptDialled(ctx context.Context, by dialer) error {
 	t := c.t
 	if t.config.TLSMode == secure.Optional {
 		// A protocol may wait for more instead of refusing TLS. Half of the time is left for it.
@@ -55,7 +54,7 @@ func (c *Conn) encryptDialled(ctx context.Context, to core.NodeID) error {
 		defer cancel()
 	}
 	answer := &firstByteConn{Conn: socket.Wrap(c.raw)}
-	encrypted := tls.Client(answer, t.identity.Client(to, t.protocol.ALPN...))
+	encrypted := tls.Client(answer, t.identity.Client(c.to, t.alpn(by)...))
 	err := encrypted.HandshakeContext(ctx)
 	switch {
 	case err == nil:

@@ -12,6 +12,12 @@
 // connections of the previous one; after the answer, none of their messages is delivered. Both
 // sides of an idle connection send keep-alives, so that each detects the loss of the other.
 //
+// # Peers with another transport
+//
+// A node listens with its own protocol. If the port of a peer is open but breaks off the handshake,
+// the node tries those of Config.Spares at once, and keeps the one that answers for that connection.
+// So nodes can change their transport one at a time, at the same addresses.
+//
 // # Queues
 //
 // Each peer has two queues: one for snapshot chunks, one for all other messages. A full queue drops
@@ -41,7 +47,6 @@ package link
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -85,15 +90,18 @@ type Session interface {
 type Target struct {
 	Addr core.Addr
 	Node core.NodeID
+
+	attempt *attempt // set for Protocol.Connect, which passes it on to Transport.Dial
 }
 
 // Transport is a core.Transport that uses a Protocol.
 type Transport struct {
 	protocol    Protocol
+	dialers     []dialer // its own, and then those of the spares
 	config      Config
 	identity    *secure.Identity // nil: no TLS
 	inbox       core.Inbox
-	listener    net.Listener
+	listener    net.Listener // nil with Config.DialOnly
 	incarnation uint64
 	logLimit    limiter
 	ctx         context.Context // done once Close was called
@@ -132,29 +140,47 @@ func Open(p Protocol, c Config, inbox core.Inbox) (*Transport, error) {
 	}
 	c = c.orDefaults()
 	t := &Transport{
-		protocol: p, config: c, inbox: inbox, listener: c.Listener, incarnation: rand.Uint64(),
+		protocol: p, config: c, inbox: inbox, listener: c.Listener, incarnation: c.Incarnation,
 		peers: map[Target]*peer{}, dialled: map[*Conn]struct{}{}, inbound: map[*Conn]struct{}{},
 	}
+	t.dialers = dialersOf(t)
 	var err error
 	if c.TLS.Enabled() {
 		if t.identity, err = secure.Load(c.TLS, c.Node, c.Logger); err != nil {
 			return nil, fmt.Errorf("%s: %w", p.Name, err)
 		}
 	}
-	if t.listener == nil {
+	if t.listener == nil && !c.DialOnly {
 		if t.listener, err = net.Listen("tcp", c.Listen); err != nil {
 			return nil, fmt.Errorf("%s: listen on %s: %w", p.Name, c.Listen, err)
 		}
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+	if c.DialOnly {
+		_ = t.closeListener() // it has accepted nothing
+		t.listener = nil
+		return t, nil
+	}
 	admitted := &listener{t: t, ready: make(chan *Conn)}
 	t.running.Go(func() { t.accept(admitted) }) // Close ends all of them
 	t.running.Go(func() { p.Serve(t, admitted) })
 	return t, nil
 }
 
-// Addr returns the listener's address, at which peers reach this node.
-func (t *Transport) Addr() core.Addr { return core.Addr(t.listener.Addr().String()) }
+func (t *Transport) closeListener() error {
+	if t.listener == nil {
+		return nil
+	}
+	return t.listener.Close()
+}
+
+// Addr returns the listener's address, at which peers reach this node; empty: it only dials.
+func (t *Transport) Addr() core.Addr {
+	if t.listener == nil {
+		return ""
+	}
+	return core.Addr(t.listener.Addr().String())
+}
 
 // Config returns the configuration, including defaults.
 func (t *Transport) Config() Config { return t.config }
@@ -240,7 +266,7 @@ func (t *Transport) Close() error {
 	t.closed = true
 	t.peers = nil
 	t.cancel()
-	err := t.listener.Close()
+	err := t.closeListener()
 	for _, conns := range []map[*Conn]struct{}{t.dialled, t.inbound} {
 		for c := range conns {
 			c.abort()

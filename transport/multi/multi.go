@@ -1,11 +1,11 @@
 // Package multi (not meant for users) combines several transports, each with its own listener, into
 // one core.Transport. The address selects the transport of a message: grpc://host:9101 is host:9101
-// of the transport grpc. An address without a name belongs to the first transport. All transports
-// deliver to the same inbox.
+// of the transport grpc. An address without a name belongs to the first transport, and so does one
+// that names a spare of the first. All transports deliver to the same inbox.
 //
-// So a cluster can migrate from one transport to another without downtime: run both on every node,
-// then change the address of one node after the other. During the change, messages to a node may
-// overtake each other.
+// So a cluster can move to a transport with another kind of address without downtime: run both on
+// every node, then change the address of one node after the other. During the change, messages to a
+// node may overtake each other.
 package multi
 
 import (
@@ -25,6 +25,8 @@ import (
 type Part struct {
 	Name string // the transport name used in addresses
 	Open func(core.Inbox) (core.Transport, error)
+	// Spares of the first part name the transports that are no parts, and whose peers it dials too.
+	Spares []string
 }
 
 // maxRoutes bounds Transport.routes.
@@ -32,10 +34,11 @@ const maxRoutes = 1024
 
 // Transport is a core.Transport that combines others.
 type Transport struct {
-	names []string // the names of parts
-	parts []core.Transport
-	inbox core.Inbox
-	log   *slog.Logger
+	names  []string // the names of parts
+	spares []string // those of the first part
+	parts  []core.Transport
+	inbox  core.Inbox
+	log    *slog.Logger
 
 	mu     sync.RWMutex
 	closed bool
@@ -49,12 +52,20 @@ func Open(parts []Part, inbox core.Inbox, log *slog.Logger) (*Transport, error) 
 	if len(parts) == 0 {
 		return nil, errors.New("multi: no transport is given")
 	}
+	t.spares = parts[0].Spares
 	for _, p := range parts {
 		opened, err := core.Transport(nil), error(nil)
 		if slices.Contains(t.names, p.Name) {
 			err = fmt.Errorf("multi: transport %s is given twice", p.Name)
 		} else {
-			opened, err = p.Open(&partInbox{inbox, p.Name, len(t.parts) == 0})
+			in := &partInbox{inbox, []string{p.Name + "://"}}
+			if len(t.parts) == 0 {
+				in.prefixes = append(in.prefixes, "")
+				for _, name := range t.spares {
+					in.prefixes = append(in.prefixes, name+"://")
+				}
+			}
+			opened, err = p.Open(in)
 		}
 		if err != nil {
 			return nil, errors.Join(err, t.Close())
@@ -67,15 +78,13 @@ func Open(parts []Part, inbox core.Inbox, log *slog.Logger) (*Transport, error) 
 // partInbox is the inbox of a part. It adds the name of the part to addresses.
 type partInbox struct {
 	core.Inbox
-	name  string
-	first bool
+	prefixes []string // of the addresses that belong to the part
 }
 
 // Unreachable implements core.Inbox. It reports all forms of the address.
 func (d *partInbox) Unreachable(addr core.Addr) {
-	d.Inbox.Unreachable(core.Addr(d.name + "://" + string(addr)))
-	if d.first {
-		d.Inbox.Unreachable(addr)
+	for _, prefix := range d.prefixes {
+		d.Inbox.Unreachable(core.Addr(prefix) + addr)
 	}
 }
 
@@ -83,6 +92,9 @@ func (d *partInbox) Unreachable(addr core.Addr) {
 // name.
 func (t *Transport) route(to core.Addr) (int, core.Addr) {
 	name, addr := to.Split()
+	if slices.Contains(t.spares, name) {
+		return 0, addr
+	}
 	return slices.Index(t.names, cmp.Or(name, t.names[0])), addr
 }
 

@@ -145,6 +145,20 @@ func TestUnreachableHasEveryNameOfThePlace(t *testing.T) {
 	}
 }
 
+func TestAddressOfASpareBelongsToTheFirst(t *testing.T) {
+	a, in := new(part), new(recorder)
+	parts := []multi.Part{{Name: "a", Open: a.open, Spares: []string{"s"}}}
+	one, err := multi.Open(parts, in, nothing())
+	if err != nil {
+		t.Fatal(err)
+	}
+	one.Send("s://h:1", []core.Message{{To: 2}})
+	a.inbox.Unreachable("h:1")
+	if got := fmt.Sprint(a.sent, in.lost); got != "[2 at h:1] [a://h:1 h:1 s://h:1]" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestTroublesAreThoseOfTheTransportInUse(t *testing.T) {
 	var log bytes.Buffer
 	both, a, b, _ := pair(t, slog.New(slog.NewTextHandler(&log, nil)))

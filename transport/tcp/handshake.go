@@ -94,13 +94,15 @@ func readAnswer(r io.Reader) (a link.Answer, identity bool, err error) {
 	}, buf[12]&flagIdentity != 0, nil
 }
 
-// readMagic fills buf. If the magic is wrong, it returns errMagic, errHTTP or errTLS without
+// readMagic fills buf. If the magic is wrong, it returns an error that wraps errMagic without
 // waiting for the rest.
 func readMagic(r io.Reader, buf []byte) error {
 	if _, err := io.ReadFull(r, buf[:len(magic)]); err != nil {
 		return err
 	}
 	switch begin := string(buf[:len(magic)]); {
+	case begin == "PRI * HT", begin == "GET /raf":
+		return errTransport
 	case isHTTP(begin):
 		return errHTTP
 	case strings.HasPrefix(begin, tlsHandshake):

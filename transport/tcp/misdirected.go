@@ -13,6 +13,10 @@ import (
 // errHTTP is returned for a peer that begins with an HTTP request. It gets an answer.
 var errHTTP = fmt.Errorf("%w but HTTP", errMagic)
 
+// errTransport is returned for a node that tries the transport grpc or http first. It is not
+// logged, because the node tries this one next, or reports the failure itself.
+var errTransport = fmt.Errorf("%w but that of another transport", errMagic)
+
 // errTLS is returned for a peer that begins a TLS handshake where none is expected.
 var errTLS = fmt.Errorf("%w but TLS, which this node does not use", errMagic)
 

@@ -46,7 +46,7 @@ func connect(ctx context.Context, t *Transport, to link.Target) (link.Session, e
 	}
 	if err := handshake(ctx, t, conn, to.Node); err != nil {
 		_ = conn.Close() // the handshake error is returned
-		return nil, &trouble.HandshakeError{Transport: "tcp", Err: err}
+		return nil, &trouble.HandshakeError{Err: err}
 	}
 	s := &session{
 		conn: conn, out: socket.Wrap(conn.Conn), config: t.Config(),
@@ -138,7 +138,7 @@ func serve(t *Transport, l net.Listener) {
 		conn := accepted.(*link.Conn)
 		running.Go(func() { // ended by closing conn
 			defer conn.Close()
-			if err := receive(t, conn); err != nil && err != io.EOF {
+			if err := receive(t, conn); err != nil && err != io.EOF && !errors.Is(err, errTransport) {
 				conn.Ended(err)
 			}
 		})

@@ -10,6 +10,8 @@ const (
 	ClosedPort = "closed_port"     // nothing listens at the address
 	Unresolved = "unresolved_name" // the host name does not resolve
 
+	OtherProtocol = "other_protocol" // the port is open, and breaks off every handshake
+
 	NoTLS            = "no_tls"            // the peer answers a TLS handshake with something else
 	UnknownAuthority = "unknown_authority" // no trusted authority has signed the peer's certificate
 	TLS              = "tls"               // TLS fails for another reason, on either side
@@ -39,10 +41,7 @@ var (
 var ErrFull = errors.New("too many connections")
 
 // HandshakeError is the error of a handshake with a peer whose port has accepted the connection.
-type HandshakeError struct {
-	Transport string // the name of the dialling side's
-	Err       error
-}
+type HandshakeError struct{ Err error }
 
 // Error names the step.
 func (e *HandshakeError) Error() string { return "handshake: " + e.Err.Error() }

@@ -80,3 +80,27 @@ func TestJoinerGetsTheTransportOfTheCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestNodesWithSparesNeedNoCommonTransport(t *testing.T) {
+	leader := addressesOf(before)
+	leader.Dials = []string{"grpc", "http"}
+	for _, c := range []struct{ recorded, node, dials, want string }{
+		{"a:1", "a:1 grpc://a:1", "tcp", "a:1"},
+		{"http://a:1", "a:1 grpc://a:1", "tcp", "http://a:1"},
+		{"a:1", "b:1 grpc://b:1", "tcp", "b:1"},
+		{"grpc://a:1", "b:1 tcp://b:1", "grpc", "b:1"},
+		{"a:1", "b:1 grpc://b:1", "", "a:1"},
+		{"a:1", "b:1 bus://b:1", "tcp", "a:1"},
+	} {
+		node := addressesOf(c.node)
+		node.Dials = strings.Fields(c.dials)
+		if got := node.inPlaceOf(core.Addr(c.recorded), leader); string(got) != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+		s := raft.Status{ID: 1, Membership: core.Membership{Members: []core.Member{{ID: 1, Addr: "s:1"}}}}
+		isAdmitted := c.dials != "" && node.first() != "bus"
+		if got, err := joinAddress(node, leader, s); (got == node.Advertised) != isAdmitted {
+			t.Errorf("%+v joins: got %s, %v", c, got, err)
+		}
+	}
+}

@@ -16,6 +16,7 @@ package peers
 
 import (
 	"errors"
+	"math/rand/v2"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
@@ -37,7 +38,8 @@ type Transport struct {
 // Config describes the connections of a node to its peers.
 type Config struct {
 	Transports []Transport
-	Env        plugins.Env      // for all transports; Open sets Listen and Inbox
+	Spares     []string         // the other transports, by which they dial the peers that run those
+	Env        plugins.Env      // for all transports; Open sets the fields that only they have
 	Coverage   nodedir.Coverage // how many of the transports have TLS
 	Records    *records.Records
 
@@ -63,18 +65,23 @@ func (c Config) open(inbox core.Inbox, listening func(core.PeerPort)) (core.Tran
 	if c.IsCutOff != nil {
 		inbox = cutInbox{inbox, c.IsCutOff}
 	}
+	show := trace.Log(c.Env.Log)
+	if c.TraceRPC {
+		inbox = trace.Inbox(inbox, show)
+	}
+	c.Env.Incarnation, c.Env.Spares = rand.Uint64(), c.openSpares(inbox)
 	var parts []multi.Part
 	for i, t := range c.Transports {
 		env := c.Env
 		env.Listen = t.Listen
-		if i > 0 && env.Verifier != nil {
-			env.Verifier = laterVerifier{env.Verifier}
-		}
 		if len(c.Transports) > 1 {
 			env.Log = env.Log.With("transport", t.Name)
+			if env.Verifier != nil {
+				env.Verifier = partVerifier{env.Verifier, t.Name, i == 0}
+			}
 		}
 		parts = append(parts, multi.Part{
-			Name: t.Name, Open: func(inbox core.Inbox) (core.Transport, error) {
+			Name: t.Name, Spares: c.Spares, Open: func(inbox core.Inbox) (core.Transport, error) {
 				env.Inbox = inbox
 				opened, err := plugins.OpenTransport(t.Name, env, t.Options)
 				if err == nil {
@@ -84,35 +91,76 @@ func (c Config) open(inbox core.Inbox, listening func(core.PeerPort)) (core.Tran
 			},
 		})
 	}
-	if !c.TraceRPC {
-		return multi.Open(parts, inbox, c.Env.Log)
-	}
-	show := trace.Log(c.Env.Log)
-	transport, err := multi.Open(parts, trace.Inbox(inbox, show), c.Env.Log)
+	opened, err := multi.Open(parts, inbox, c.Env.Log)
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(err, closeAll(c.Env.Spares))
 	}
-	return trace.Transport(transport, show), nil
+	if c.TraceRPC {
+		return trace.Transport(withSpares{opened, c.Env.Spares}, show), nil
+	}
+	return withSpares{opened, c.Env.Spares}, nil
 }
 
-// errOfFirst is the result of a probe that is left out.
-var errOfFirst = errors.New("peers: the address belongs to the first transport")
+// openSpares opens the Spares. They send nothing themselves, so they need no options.
+func (c Config) openSpares(inbox core.Inbox) map[string]core.Transport {
+	env, spares := c.Env, map[string]core.Transport{}
+	env.Inbox, env.DialOnly = inbox, true
+	env.Listen = "127.0.0.1:0" // a plugin may listen before link.Open closes that listener
+	for _, name := range c.Spares {
+		if spare, err := plugins.OpenTransport(name, env, nil); err != nil {
+			env.Log.Warn("the node cannot dial peers that run a transport", "transport", name, "error", err)
+		} else {
+			spares[name] = spare
+		}
+	}
+	return spares
+}
 
-// laterVerifier is the verifier of a transport other than the first. It does not probe an address
-// without the name of a transport, which belongs to the first. That port may leave the handshake of
-// another protocol unanswered, and the peer would wait for longer than an election timeout.
-type laterVerifier struct{ core.PeerVerifier }
+// withSpares is a transport that also closes its spares.
+type withSpares struct {
+	*multi.Transport
+	spares map[string]core.Transport
+}
+
+// Close implements core.Transport.
+func (t withSpares) Close() error {
+	err := t.Transport.Close()
+	if errors.Is(err, core.ErrClosed) {
+		return err
+	}
+	return errors.Join(err, closeAll(t.spares))
+}
+
+func closeAll(spares map[string]core.Transport) (err error) {
+	for _, spare := range spares {
+		err = errors.Join(err, spare.Close())
+	}
+	return err
+}
+
+// errOfOther is the result of a probe that is left out.
+var errOfOther = errors.New("peers: the address belongs to another transport")
+
+// partVerifier is the verifier of one of several transports. It probes only the addresses of that
+// transport. The port of another may leave the handshake unanswered, and the peer would wait for
+// longer than an election timeout. And in 0.9 each transport of a node has its own incarnation, so
+// the node would seem to run twice.
+type partVerifier struct {
+	core.PeerVerifier
+	name    string
+	isFirst bool
+}
 
 // VerifyPeer implements core.PeerVerifier.
-func (v laterVerifier) VerifyPeer(peer core.NodeID, is core.PeerIdentity, ask askFunc) error {
+func (v partVerifier) VerifyPeer(peer core.NodeID, is core.PeerIdentity, ask askFunc) error {
 	if ask == nil {
 		return v.PeerVerifier.VerifyPeer(peer, is, nil)
 	}
 	return v.PeerVerifier.VerifyPeer(peer, is, func(at core.Addr) (core.PeerIdentity, error) {
-		if name, _ := at.Split(); name == "" {
-			return core.PeerIdentity{}, errOfFirst
+		if name, _ := at.Split(); name == v.name || name == "" && v.isFirst {
+			return ask(at)
 		}
-		return ask(at)
+		return core.PeerIdentity{}, errOfOther
 	})
 }
 
