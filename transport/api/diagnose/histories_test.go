@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -225,6 +226,35 @@ func TestSwappedTransportIsBlamedAlone(t *testing.T) {
 				w[1].Status.Peers[0].HeardMS = 9000
 				return run(w, "bus", "bus", "bus")
 			}, "error one_way", []string{"transport bus needs"}, []string{"nc "},
+		},
+	} {
+		t.Run(name, s.check)
+	}
+}
+
+func TestMixtureOfTransportsIsAWarningOnceItLasts(t *testing.T) {
+	mix := func(w []Node, uptime time.Duration) []Node {
+		for i, name := range []string{"tcp", "tcp", "grpc"} {
+			s := w[i].Status
+			s.Transport, s.Dials, s.UptimeMS = name, []string{"grpc", "tcp"}, time.Hour.Milliseconds()
+		}
+		w[2].Status.UptimeMS = uptime.Milliseconds()
+		if got := NewView(w).hazard(); got != "" {
+			t.Errorf("/safez fails: %s", got)
+		}
+		return w
+	}
+	for name, s := range map[string]scenario{
+		"during a swap": {func(w []Node) []Node { return mix(w, time.Minute) }, "", nil, nil},
+		"forgotten": {
+			func(w []Node) []Node { return mix(w, mixedFor) }, "warning mixed_transports",
+			[]string{"choose one transport"}, nil,
+		},
+		"beside a node without spares": {
+			func(w []Node) []Node {
+				mix(w, mixedFor)[1].Status.Dials = nil
+				return w
+			}, "error wrong_transport", []string{"restart node 3 with --transport tcp,"}, nil,
 		},
 	} {
 		t.Run(name, s.check)

@@ -31,6 +31,7 @@ func (v *View) OverviewOf(name string) (Overview, error) {
 		if own := v.find(r.ID); own != nil {
 			node := v.row(own)
 			line.Endpoint, line.Zone, line.Error = node.Endpoint, node.Zone, node.Error
+			line.Store, line.Transport = node.Store, node.Transport
 		}
 		if why, _ := v.absence(m, r); r.Group == nil && why != "" {
 			line.Error = why

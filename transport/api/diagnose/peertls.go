@@ -18,7 +18,7 @@ func (r *Replica) tlsMode(transport string) secure.Mode {
 		return ""
 	}
 	for _, port := range r.Node.Status.PeerPorts {
-		if port.Transport == transport {
+		if port.Transport == transport || len(r.Node.Status.PeerPorts) == 1 {
 			return secure.Mode(port.TLS)
 		}
 	}

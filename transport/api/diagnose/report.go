@@ -61,8 +61,10 @@ type Row struct {
 	Endpoint   string      `json:"endpoint,omitempty"`
 	Dial       string      `json:"dial,omitempty"` // as in Node
 	Zone       string      `json:"zone,omitempty"`
-	Role       string      `json:"role"`             // as in status, or unreachable, stranger, waiting
-	Member     string      `json:"member,omitempty"` // voter, learner, joining, outgoing
+	Store      string      `json:"store,omitempty"`     // plugin name
+	Transport  string      `json:"transport,omitempty"` // as in status
+	Role       string      `json:"role"`                // as in status, or unreachable, stranger, waiting
+	Member     string      `json:"member,omitempty"`    // voter, learner, joining, outgoing
 	Outgoing   bool        `json:"outgoing,omitempty"`
 	Drained    bool        `json:"drained,omitempty"` // it gets no replicas of named machines
 	Term       core.Term   `json:"term"`
@@ -157,7 +159,8 @@ func (v *View) row(r *Replica) Row {
 		}
 		return line
 	}
-	line.Zone = r.Node.Status.Zone
+	s := r.Node.Status
+	line.Zone, line.Store, line.Transport = s.Zone, s.Store, s.Transport
 	line.Role, line.Term, line.Commit, line.Applied = g.Role, g.Term, g.CommitIndex, g.AppliedIndex
 	entries, age, known := v.Lag(r)
 	line.LagEntries = entries

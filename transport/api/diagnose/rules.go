@@ -25,7 +25,7 @@ var nodeRules = []rule{
 	each((*View).answered, lagging), each((*View).all, notPromoted), changePending,
 	unreplaced, moved, neededZones,
 	each((*View).answered, diskLow), each((*View).answered, noSnapshots), versionSkew, clockSkew,
-	logAhead, each((*View).answered, memoryLow),
+	mixedTransports, logAhead, each((*View).answered, memoryLow),
 	each((*View).answered, scriptMismatch), each((*View).all, removed), backupFails,
 	lostBackups, sharedBackups, archiveLags, notRestored,
 	looseGrants, notUpgraded, lostKeys, stoppedConversions, crashingFunctions, services, failingCalls,

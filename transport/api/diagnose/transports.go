@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -24,6 +25,13 @@ func (n *Node) TransportTo(to core.Addr) string {
 func (n *Node) RunsTransport(transport string) bool {
 	return n == nil || n.Status == nil || n.Status.Transport == "" || transport == "" ||
 		slices.Contains(strings.Split(n.Status.Transport, ","), transport)
+}
+
+// DialsTransport reports whether a node has spare transports, and its first or one of those is this
+// one. It then tries that transport at every address that names any of them, or none.
+func (n *Node) DialsTransport(transport string) bool {
+	return n != nil && n.Status != nil && len(n.Status.Dials) > 0 &&
+		(transport == n.TransportTo("") || slices.Contains(n.Status.Dials, transport))
 }
 
 // transports returns the names of the transports that a replica runs; nil: they are unknown.
@@ -55,6 +63,8 @@ func missingTransport(from, to *Replica) (on *Replica, transport string) {
 	}
 	by := from.Node.TransportTo(to.Member.Addr)
 	switch {
+	case from.Node.DialsTransport(by) && (to.transports() == nil ||
+		slices.ContainsFunc(to.transports(), from.Node.DialsTransport)):
 	case !from.Node.RunsTransport(by):
 		return from, by
 	case !to.Node.RunsTransport(by):
@@ -66,13 +76,13 @@ func missingTransport(from, to *Replica) (on *Replica, transport string) {
 var causeWrongTransport = declareCause(cause{
 	name: "wrong_transport", severity: Error, subject: subjectNetwork,
 	page:    "docs/operate/plugins.md#another-transport",
-	meaning: "A node lacks a transport that the others use, or that a member's address names.",
+	meaning: "A node cannot dial the transport of another, or the one that its address names.",
 })
 
 // wrongTransport detects nodes without a transport that the addresses of members require.
 func wrongTransport(v *View) (list []Finding) {
 	for _, r := range v.Replicas {
-		if by := v.transportOf(r); !r.Node.RunsTransport(by) {
+		if by := v.transportOf(r); v.lacksOwnTransport(r) {
 			list = append(list, v.swappedTransport(r, by))
 			continue
 		}
@@ -81,7 +91,7 @@ func wrongTransport(v *View) (list []Finding) {
 			for _, way := range [][2]*Replica{{r, o}, {o, r}} {
 				from, to := way[0], way[1]
 				on, transport := missingTransport(from, to)
-				if on != r || from == to || !o.Node.RunsTransport(v.transportOf(o)) {
+				if on != r || from == to || v.lacksOwnTransport(o) {
 					continue
 				}
 				if f.Cause == "" {
@@ -101,6 +111,13 @@ func wrongTransport(v *View) (list []Finding) {
 		}
 	}
 	return list
+}
+
+// lacksOwnTransport reports whether a member does not run the transport by which the cluster sends
+// to it, and some node cannot make up for that by dialling another.
+func (v *View) lacksOwnTransport(r *Replica) bool {
+	return !r.Node.RunsTransport(v.transportOf(r)) &&
+		slices.ContainsFunc(v.Replicas, func(o *Replica) bool { return o != r && lacksTransport(r, o) })
 }
 
 // transportOf returns the transport by which the cluster sends to a member: that of the leader, or
@@ -128,8 +145,8 @@ func (v *View) swappedTransport(r *Replica, by string) Finding {
 	f := r.finding(Error, causeWrongTransport, "node %d runs transport %s, but the cluster reaches "+
 		"it "+
 		"by %s; its data are intact", r.ID, r.Node.Status.Transport, by)
-	f.saw("its address in the membership is %s; to change the transport of a cluster, the nodes run "+
-		"both for a while", r.Member.Addr)
+	f.saw("its address in the membership is %s; one restart changes a transport only if all nodes "+
+		"can dial both", r.Member.Addr)
 	f.advise(runTransports(r, v.neededTransports(nil)))
 	return f
 }
@@ -156,4 +173,33 @@ func lacksTransport(a, b *Replica) bool {
 	there, _ := missingTransport(a, b)
 	back, _ := missingTransport(b, a)
 	return there != nil || back != nil
+}
+
+var causeMixedTransports = declareCause(cause{
+	name: "mixed_transports", severity: Warning, subject: subjectNetwork,
+	page:    "docs/operate/plugins.md#another-transport",
+	meaning: "Nodes have run different transports for 15 minutes.",
+})
+
+// mixedTransports detects a swap of the transport that was not finished. Two nodes have differed
+// for as long as both have run.
+func mixedTransports(v *View) []Finding {
+	var lasting []*Replica
+	byTransport := map[string][]*Replica{}
+	for _, r := range v.answeringMembers() {
+		if s := r.Node.Status; s.Transport != "" && s.UptimeMS >= mixedFor.Milliseconds() {
+			lasting, byTransport[s.Transport] = append(lasting, r), append(byTransport[s.Transport], r)
+		}
+	}
+	if len(byTransport) < 2 || len(wrongTransport(v)) > 0 {
+		return nil
+	}
+	f := finding(Warning, causeMixedTransports, lasting, "the nodes have run different transports "+
+		"for more than %.0f minutes", mixedFor.Minutes())
+	for _, name := range slices.Sorted(maps.Keys(byTransport)) {
+		f.saw("transport %s: %s", name, names(byTransport[name]))
+	}
+	f.advise(do(actReconfigure, "choose one transport, and restart the nodes that run another with "+
+		"that --transport").at(f.Nodes...))
+	return []Finding{f}
 }

@@ -25,7 +25,7 @@ var notAdvised = map[string]string{
 	"no write to a disk takes as long":                        "disk_hung disk_slow",
 	"all nodes run one program, and no script has language 6": "version_skew lost_keys",
 	"all nodes share these settings": "other_machine wrong_transport tls_mismatch " +
-		"issuers_differ zone_missing shared_zone script_mismatch",
+		"mixed_transports issuers_differ zone_missing shared_zone script_mismatch",
 	"the network in memory has only addresses on loopback":          "unresolved_name access_off",
 	"it needs a fleet; a test of package whole cures it":            "script_versions_differ",
 	"it needs old hosts; a test of package whole cures it":          "backup_url_shared",

@@ -92,6 +92,8 @@ function progress(node) {
     Applied: integer(node.applied_index),
     Lag: node.lag_entries > 0 ? count(node.lag_entries, "entry", "entries") + age : "none",
     Contact: node.contact_ms < 0 ? "–" : duration(node.contact_ms / 1000),
+    Store: node.store ?? "–",
+    Transport: node.transport ?? "–",
   }));
 }
 

@@ -60,7 +60,7 @@ var verbs = []verb{
 	{core.ChangeAddress, "change the address of a node", true,
 		"Changes the address of a member, and its transport if the nodes run several.\n\n" +
 			"  tidelock cluster address 3 10.0.0.9:9003\n" +
-			"  tidelock cluster address 3 grpc://10.0.0.9:9103", nil},
+			"  tidelock cluster address 3 10.0.0.9:9103", nil},
 }
 
 // New returns the commands.
@@ -192,8 +192,8 @@ func run(ctx, moving context.Context, o Options) (outcome, error) {
 	return out, nil
 }
 
-// checkTransport refuses an address whose transport is not running on one of the nodes that answer,
-// unless --force is set: that node could not reach the address, or would not listen on it.
+// checkTransport refuses an address whose transport its node does not run, or another that answers
+// cannot dial, unless --force is set.
 func checkTransport(ctx context.Context, o Options) error {
 	step := o.Change.Steps[0] // a change with an address has one step
 	name, _ := step.Addr.Split()
@@ -204,12 +204,18 @@ func checkTransport(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	at := slices.IndexFunc(nodes, func(n diagnose.Node) bool { return !n.RunsTransport(name) })
+	at := slices.IndexFunc(nodes, func(n diagnose.Node) bool {
+		return !n.RunsTransport(name) && (n.ID == step.Node || !n.DialsTransport(name))
+	})
 	if at < 0 {
 		return nil
 	}
 	n := nodes[at]
-	return &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("node %d runs transport %[2]s, but "+
-		"the address needs %[3]s; start the node with --transport %[2]s,%[3]s first", n.ID,
-		n.Status.Transport, name)}
+	needed := n.Status.Transport + "," + name
+	if n.DialsTransport(name) {
+		needed = name
+	}
+	return &core.Failure{Code: codeUnsafe, Message: fmt.Sprintf("node %d runs transport %s, but the "+
+		"address needs %s; start the node with --transport %s first", n.ID, n.Status.Transport, name,
+		needed)}
 }

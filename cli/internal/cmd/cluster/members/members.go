@@ -45,6 +45,8 @@ type list struct {
 	Successors map[core.NodeID]core.NodeID `json:"successors,omitempty"`
 	// DrainedSpares are the Successors that take no replicas of named machines, ascending.
 	DrainedSpares []core.NodeID `json:"drained_spares,omitempty"`
+
+	dials []string // as in the status of Node
 }
 
 func run(ctx context.Context, o connect.Options) error {
@@ -61,6 +63,7 @@ func read(ctx context.Context, o connect.Options) (list, error) {
 	status, zones, err := s.Zones(ctx)
 	g, missing := connect.GroupIn(status)
 	l := list{Node: status.Node, Leader: g.Leader, Term: g.Term, Members: g.Members, Zones: zones}
+	l.dials = status.Dials
 	if status.Discovery != nil {
 		l.Successors = status.Discovery.Successors
 	}
@@ -126,6 +129,9 @@ func (l list) table(w io.Writer, known bool) error {
 		role := m.Role
 		if m.Outgoing && role == "voter" {
 			role += " (stays one)"
+		}
+		if name, hostPort := m.Addr.Split(); slices.Contains(l.dials, name) {
+			m.Addr = hostPort // the name is from before a swap, and no longer selects a transport
 		}
 		quote.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s", m.ID, role, state, match, answers, m.Addr)
 		if len(l.Zones) > 0 {

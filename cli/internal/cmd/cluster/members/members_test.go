@@ -108,3 +108,14 @@ func TestSparesAreShownWithTheVotersThatTheyWouldReplace(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressesLackTheTransportFromBeforeASwap(t *testing.T) {
+	leader := node(1, 1, "leader", core.MemberStatus{ID: 1, Addr: "grpc://h:9001"},
+		core.MemberStatus{ID: 2, Addr: "bus://h:9002"})
+	leader.Transport, leader.Dials = "tcp,bus", []string{"grpc"}
+	cluster := &connecttest.Cluster{Nodes: map[string]core.NodeStatus{"h:1": leader}}
+	got := cluster.Run(t, New, "", "members", "--endpoints", "h:1").Out
+	if !strings.Contains(got, " h:9001\n") || !strings.Contains(got, " bus://h:9002\n") {
+		t.Errorf("got %s", got)
+	}
+}

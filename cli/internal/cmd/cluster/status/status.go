@@ -68,11 +68,19 @@ func printOverview(w io.Writer, s diagnose.Overview) error {
 	if hasZones {
 		fmt.Fprint(table, "ZONE\t")
 	}
-	fmt.Fprintln(table, "ROLE\tTERM\tCOMMIT\tAPPLIED\tLAG\tCONTACT\tPROBLEM")
+	fmt.Fprint(table, "ROLE\tTERM\tCOMMIT\tAPPLIED\tLAG\tCONTACT\t")
+	hasPlugins := slices.ContainsFunc(s.Nodes, func(r diagnose.Row) bool { return r.Transport != "" })
+	if hasPlugins {
+		fmt.Fprint(table, "STORE\tTRANSPORT\t")
+	}
+	fmt.Fprintln(table, "PROBLEM")
 	for _, r := range s.Nodes {
 		cells := cellsOf(r)
 		if hasZones {
 			cells = slices.Insert(cells, 1, cmp.Or(r.Zone, "-"))
+		}
+		if hasPlugins {
+			cells = slices.Insert(cells, len(cells)-1, cmp.Or(r.Store, "-"), cmp.Or(r.Transport, "-"))
 		}
 		for i := range cells {
 			cells[i] = quote.Terminal(cells[i])

@@ -57,6 +57,22 @@ func TestHealthyClusterIsAHeadlineAndATable(t *testing.T) {
 		"4     follower (learner)  3     20      20       0      50ms     -")
 }
 
+func TestRowsHaveThePluginsOfTheirNodes(t *testing.T) {
+	cluster := clusterForTest()
+	for at, plugins := range map[string][2]string{"h:1": {"wal", "tcp"}, "h:2": {"pebble", "grpc"}} {
+		n := cluster.Nodes[at]
+		n.Store, n.Transport, n.Dials = plugins[0], plugins[1], []string{"grpc", "tcp"}
+		cluster.Nodes[at] = n
+	}
+	check(t, cluster.Run(t, New, "", "status", "--endpoints", endpoints), exit.OK,
+		"3 voters, tolerates 1 failure; 1 learner",
+		"NODE  ROLE                TERM  COMMIT  APPLIED  LAG    CONTACT  STORE   TRANSPORT  PROBLEM",
+		"1     leader              3     20      20       0      -        wal     tcp        -",
+		"2     follower            3     20      20       0      50ms     pebble  grpc       -",
+		"3     follower            3     18      18       2, 2s  50ms     -       -          -",
+		"4     follower (learner)  3     20      20       0      50ms     -       -          -")
+}
+
 // withShop is clusterForTest with a machine that has one replica, and with node 4 drained.
 func withShop(wanted int) *connecttest.Cluster {
 	cluster := clusterForTest()
