@@ -107,7 +107,8 @@ func TestDiscoveryAdvertisesEachTransport(t *testing.T) {
 		config.Listen, config.Advertise, config.Insecure = c.listen, c.advertise, true
 		for range 2 { // a complete configuration stays as it is
 			config = must(config.complete())
-			if got := fmt.Sprint(config.APIListen, " ", config.peerAddresses()); got != c.want {
+			a := config.peerAddresses()
+			if got := fmt.Sprintf("%s {%s %s}", config.APIListen, a.Advertised, a.All); got != c.want {
 				t.Errorf("%s %s %s: got %s, want %s", c.names, c.listen, c.advertise, got, c.want)
 			}
 		}

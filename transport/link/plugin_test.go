@@ -35,6 +35,18 @@ func TestPluginThatDropsTLSDoesNotOpen(t *testing.T) {
 	}
 }
 
+func TestPluginThatListensIsNoSpare(t *testing.T) {
+	open := link.Plugin(func(c link.Config, inbox core.Inbox) (*link.Transport, error) {
+		return openLines(link.Config{Node: c.Node, Cluster: c.Cluster, Listen: c.Listen}, inbox)
+	})
+	_, err := open(plugins.Env{
+		Node: 1, Cluster: 7, Listen: "127.0.0.1:0", DialOnly: true, Clients: new(plugins.Clients),
+	}, link.Options{})
+	if err == nil || !strings.Contains(err.Error(), "Config.DialOnly") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
+
 func TestPluginThatWeakensTLSDoesNotOpen(t *testing.T) {
 	authority, err := securetest.New(t.TempDir())
 	if err != nil {

@@ -15,7 +15,7 @@
 // # Peers with another transport
 //
 // A node listens with its own protocol. If the port of a peer is open but breaks off the handshake,
-// the node tries those of Config.Spares at once, and keeps the one that answers for that connection.
+// the node tries those of Config.Spares at once, and uses the one that answers for that connection.
 // So nodes can change their transport one at a time, at the same addresses.
 //
 // # Queues

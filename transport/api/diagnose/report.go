@@ -63,7 +63,7 @@ type Row struct {
 	Zone       string      `json:"zone,omitempty"`
 	Store      string      `json:"store,omitempty"`     // plugin name
 	Transport  string      `json:"transport,omitempty"` // as in status
-	Role       string      `json:"role"`                // as in status, or unreachable, stranger, waiting
+	Role       string      `json:"role"`                // as in status; unreachable, stranger, waiting
 	Member     string      `json:"member,omitempty"`    // voter, learner, joining, outgoing
 	Outgoing   bool        `json:"outgoing,omitempty"`
 	Drained    bool        `json:"drained,omitempty"` // it gets no replicas of named machines
