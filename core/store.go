@@ -38,6 +38,8 @@ type Update struct {
 //
 // While a store is open, no other can be opened on its files. A store that is opened after Close
 // has all that was written. One Update may add tens of megabytes, and delete a whole log.
+//
+// A store that wraps another keeps its optional interfaces by a method Unwrap; see As.
 type Store interface {
 	// Groups lists the groups in the store, ascending.
 	Groups() ([]GroupID, error)

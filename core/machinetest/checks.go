@@ -324,16 +324,16 @@ func (b *bench) queryAll(view core.View, want []core.Result) (err error) {
 // checkDigest takes the digest after each command: it must distinguish the same states as snapshots
 // do.
 func checkDigest(b *bench) error {
-	d, ok := b.machine.(core.Digester)
+	d, ok := core.As[core.Digester](b.machine)
 	if !ok {
 		return fmt.Errorf("%w: it does not implement core.Digester", ErrNotApplicable)
 	}
 	digests, states := map[string]uint64{}, map[uint64]string{}
 	for i, e := range b.rest {
-		if _, err := apply(d, []core.Entry{e}, 1); err != nil {
+		if _, err := apply(b.machine, []core.Entry{e}, 1); err != nil {
 			return err
 		}
-		body, err := state(d)
+		body, err := state(b.machine)
 		if err != nil {
 			return err
 		}
@@ -350,7 +350,8 @@ func checkDigest(b *bench) error {
 	if err != nil {
 		return err
 	}
-	if got := restored.(core.Digester).Digest(); got != d.Digest() {
+	copied, _ := core.As[core.Digester](restored)
+	if got := copied.Digest(); got != d.Digest() {
 		return fmt.Errorf("the digest after a restore is %x, want %x", got, d.Digest())
 	}
 	return nil

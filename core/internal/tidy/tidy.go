@@ -51,7 +51,7 @@ type Report func(at token.Pos, format string, args ...any)
 // Rules are all rules. Their numbers identify them in findings.
 var Rules = []Rule{
 	{4, "code names the feature that it needs, not the number of a level", checkLevels},
-	{6, "the optional interfaces of stores and transports are found by core.As", checkAbilities},
+	{6, "the optional interfaces of plugins are found by core.As", checkAbilities},
 	{8, "every package has a package comment, touching package", checkPackageComment},
 	{9, "every exported name has a comment that begins with the name", checkExported},
 	{15, "no to-do marks", checkMarks},

@@ -237,7 +237,7 @@ func (p *replayed) ask(o Options) error {
 }
 
 func (p *replayed) description() (d core.Description, _ error) {
-	if m, ok := p.Inner().(core.Describer); ok {
+	if m, ok := core.As[core.Describer](p.Inner()); ok {
 		d = m.Describe()
 	}
 	return d, nil
