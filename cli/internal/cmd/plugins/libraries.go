@@ -34,10 +34,10 @@ func describeLibrary(row *plugin, p plugins.Plugin) error {
 	return err
 }
 
-func libraryChecks(s subject) ([]check, error) {
+func libraryChecks(s subject) (plan, error) {
 	l, err := plugins.OpenLibrary(s.name, s.version)
 	if err != nil {
-		return nil, err
+		return plan{}, err
 	}
 	suite := librarytest.Subject{Library: l}
 	if !testing.Testing() { // a test would run all tests again
@@ -51,5 +51,5 @@ func libraryChecks(s subject) ([]check, error) {
 			}})
 		}
 	}
-	return list, nil
+	return plan{checks: list}, nil
 }

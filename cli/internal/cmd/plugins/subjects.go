@@ -20,7 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/transporttest"
 )
 
-func transportChecks(s subject) ([]check, error) {
+func transportChecks(s subject) (plan, error) {
 	suite := transporttest.Plugin(s.name, s.options)
 	var list []check
 	for _, c := range suite.Checks() {
@@ -28,7 +28,8 @@ func transportChecks(s subject) ([]check, error) {
 			return marked(suite.Verify(c), transporttest.ErrNotApplicable)
 		}})
 	}
-	return list, nil
+	lacks, err := notProvidedByTransport(suite)
+	return plan{list, lacks}, err
 }
 
 // marked adds errNotApplicable to an error that is the one by which a suite says so.
@@ -42,22 +43,22 @@ func marked(err, notApplicable error) error {
 // volatile is implemented by stores that lose their data when the process ends.
 type volatile interface{ Volatile() bool }
 
-func storeChecks(s subject) ([]check, error) {
+func storeChecks(s subject) (plan, error) {
 	dir, err := os.MkdirTemp("", "tidelock-") // for stores that do not use Env.FS
 	if err != nil {
-		return nil, fmt.Errorf("create a directory for the store: %w", err)
+		return plan{}, fmt.Errorf("create a directory for the store: %w", err)
 	}
 	defer os.RemoveAll(dir)
 	probe, err := s.openStore(vfs.NewMemory(1), dir)
 	if err != nil {
-		return nil, err
+		return plan{}, err
 	}
 	forgetful, ok := core.As[volatile](probe)
 	forgets := ok && forgetful.Volatile()
 	_, keeps := probe.(core.SnapshotStore)
-	_, erases := core.As[core.ErasingStore](probe)
+	erases, lacks := is[core.ErasingStore](probe), notProvided(plugins.Store, probe)
 	if err := probe.Close(); err != nil {
-		return nil, fmt.Errorf("close: %w", err)
+		return plan{}, fmt.Errorf("close: %w", err)
 	}
 	checks := slices.DeleteFunc(persisttest.Checks(), func(c persisttest.Check) bool {
 		return !erases && strings.HasPrefix(c.Name, "Erase") // Erase is optional
@@ -80,14 +81,14 @@ func storeChecks(s subject) ([]check, error) {
 			return marked(c.Run(all), persisttest.ErrNotApplicable)
 		}})
 	}
-	return list, nil
+	return plan{list, lacks}, nil
 }
 
 func (s subject) openStore(fs vfs.FS, dir string) (core.Store, error) {
 	return plugins.OpenStore(s.name, plugins.Env{Node: 1, Cluster: 1, FS: fs, Dir: dir}, s.options)
 }
 
-func machineChecks(s subject) ([]check, error) {
+func machineChecks(s subject) (plan, error) {
 	suite := machinetest.Subject{Open: func() (core.StateMachine, error) {
 		return plugins.OpenMachine(s.name, plugins.Env{Node: 1, Cluster: 1}, s.options)
 	}}
@@ -95,21 +96,21 @@ func machineChecks(s subject) ([]check, error) {
 	if s.calls != "" {
 		var err error
 		if text, err = os.ReadFile(s.calls); err != nil {
-			return nil, exit.Mark(err, exit.ErrUsage)
+			return plan{}, exit.Mark(err, exit.ErrUsage)
 		}
 	}
 	var err error
 	if suite.Commands, suite.Queries, err = parseCalls(text); err != nil {
-		return nil, exit.Mark(err, exit.ErrUsage)
+		return plan{}, exit.Mark(err, exit.ErrUsage)
 	}
 	m, err := suite.Open()
 	if err != nil {
-		return nil, err
+		return plan{}, err
 	}
 	if script, ok := m.(*scripting.Machine); ok { // the log of a Lua machine begins with the script
 		install, err := scripting.EncodeInstallIn(script.Local(), scripting.NewestLanguage)
 		if err != nil {
-			return nil, errors.Join(err, m.Close())
+			return plan{}, errors.Join(err, m.Close())
 		}
 		suite.Commands = append([][]byte{install}, suite.Commands...)
 	}
@@ -119,7 +120,7 @@ func machineChecks(s subject) ([]check, error) {
 			return marked(suite.Verify(c), machinetest.ErrNotApplicable)
 		}})
 	}
-	return list, m.Close()
+	return plan{list, notProvided(plugins.Machine, m)}, m.Close()
 }
 
 // usualCalls returns calls of a key-value machine, some of which fail.

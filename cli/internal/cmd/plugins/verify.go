@@ -20,6 +20,12 @@ type check struct {
 	run        func() error // errNotApplicable if the rule does not apply to the plugin
 }
 
+// plan has the checks of a plugin, and the names of the abilities that it lacks.
+type plan struct {
+	checks      []check
+	notProvided []string
+}
+
 // errNotApplicable is returned by a check that does not apply to the plugin.
 var errNotApplicable = errors.New("does not apply")
 
@@ -46,6 +52,8 @@ type report struct {
 	Grade   string         `json:"grade"`
 	Results map[result]int `json:"results"`
 	Checks  []verdict      `json:"checks"`
+
+	NotProvided []string `json:"not_provided,omitempty"`
 }
 
 func (o Options) verify() *cli.Command {
@@ -54,9 +62,10 @@ func (o Options) verify() *cli.Command {
 		Description: "Runs the conformance suite for the kind of the plugin, with crashes and disk\n" +
 			"faults, and prints PASS or FAIL for each rule of the contract, or \"not checked\" with\n" +
 			"the reason if the check has exercised nothing. The grade is A if all checks pass, B if\n" +
-			"some rules are not checked, and F if one fails; the exit code is then 5. The checks\n" +
-			"run in this process, on 127.0.0.1 and in temporary directories. Set small limits so\n" +
-			"that a store reaches them often.\n\n" +
+			"some rules are not checked, and F if one fails; the exit code is then 5. Beside the\n" +
+			"grade are the optional abilities that the plugin does not provide. The checks run in\n" +
+			"this process, on 127.0.0.1 and in temporary directories. Set small limits so that a\n" +
+			"store reaches them often.\n\n" +
 			"  tidelock plugins verify tcp\n" +
 			"  tidelock plugins verify store.memory\n" +
 			"  tidelock plugins verify wal --option segment=4KiB\n" +
@@ -97,7 +106,7 @@ type subject struct {
 
 // runChecks runs all checks for the kind of the plugin, and prints the report.
 func (o Options) runChecks(p plugins.Plugin, s subject) error {
-	suite, ok := map[plugins.Kind]func(subject) ([]check, error){
+	suite, ok := map[plugins.Kind]func(subject) (plan, error){
 		plugins.Transport: transportChecks, plugins.Store: storeChecks, plugins.Machine: machineChecks,
 		plugins.Library: libraryChecks,
 	}[p.Kind]
@@ -105,16 +114,17 @@ func (o Options) runChecks(p plugins.Plugin, s subject) error {
 		return exit.Usagef("verify: there are no checks for an %s; package transport/api/apitest has "+
 			"a suite for tests", p.Kind)
 	}
-	checks, err := suite(s)
+	todo, err := suite(s)
 	if err != nil {
 		return err
 	}
 	r := report{Kind: string(p.Kind), Name: nameOf(p), Grade: "A", Results: map[result]int{}}
+	r.NotProvided = todo.notProvided
 	progress := o.Out
 	if o.JSON {
 		progress = io.Discard
 	}
-	for _, c := range checks {
+	for _, c := range todo.checks {
 		v := c.verdict()
 		r.Checks = append(r.Checks, v)
 		r.Results[v.Result]++
@@ -131,13 +141,21 @@ func (o Options) runChecks(p plugins.Plugin, s subject) error {
 	if o.JSON {
 		err = connect.PrintJSON(o.Out, r)
 	} else {
-		_, err = fmt.Fprintf(o.Out, "%s %s: grade %s: %d passed, %d failed, %d not checked\n",
-			r.Kind, r.Name, r.Grade, r.Results[pass], r.Results[fail], r.Results[skipped])
+		_, err = fmt.Fprintln(o.Out, r.summary())
 	}
 	if err == nil && r.Grade == "F" {
 		err = exit.Reported(exit.Mark(errors.New("the plugin violates its contract"), exit.ErrUnhealthy))
 	}
 	return err
+}
+
+func (r report) summary() string {
+	text := fmt.Sprintf("%s %s: grade %s: %d passed, %d failed, %d not checked",
+		r.Kind, r.Name, r.Grade, r.Results[pass], r.Results[fail], r.Results[skipped])
+	if len(r.NotProvided) > 0 {
+		text += "; not provided: " + strings.Join(r.NotProvided, ", ")
+	}
+	return text
 }
 
 func (c check) verdict() verdict {

@@ -50,6 +50,10 @@ func init() {
 	plugins.RegisterStore("cramped", func(plugins.Env, struct{}) (core.Store, error) {
 		return cramped{modest{stored.New()}}, nil
 	})
+	plugins.RegisterStore("wrapper", func(e plugins.Env, _ struct{}) (core.Store, error) {
+		s, err := plugins.OpenStore("wal", e, nil)
+		return wrapper{s}, err
+	})
 	plugins.RegisterMachine("dice", func(plugins.Env, struct{}) (core.StateMachine, error) {
 		m, err := scripting.New(scripting.Default(), scripting.Config{})
 		return &dice{m}, err
@@ -65,6 +69,11 @@ func (m modest) Write(batch []core.Update) error {
 	}
 	return m.Store.Write(batch)
 }
+
+// wrapper breaks no rule.
+type wrapper struct{ core.Store }
+
+func (w wrapper) Unwrap() core.Store { return w.Store }
 
 // cramped has room for about 8 groups.
 type cramped struct{ core.Store }
@@ -157,6 +166,26 @@ func TestVerifyGradesWhatIsBuiltIn(t *testing.T) {
 	}
 }
 
+func TestVerifyNamesWhatAPluginDoesNotProvide(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		suite func(subject) (plan, error)
+		want  string
+	}{
+		{"wal", storeChecks, ""}, {"wrapper", storeChecks, ""},
+		{"hasty", storeChecks, "; not provided: purge, file checks, room"},
+		{"tcp", transportChecks, ""}, {"endless", transportChecks, "; not provided: causes of failures"},
+		{"lua", machineChecks, ""},
+		{"dice", machineChecks, "; not provided: digests, description, list of commands, users"},
+	} {
+		todo, err := c.suite(subject{name: c.name})
+		got := report{NotProvided: todo.notProvided}.summary()
+		if err != nil || !strings.HasSuffix(got, "not checked"+c.want) {
+			t.Errorf("%s: got %q, error %v, want the end %q", c.name, got, err, c.want)
+		}
+	}
+}
+
 func TestVerifyCallsAMachineAsTold(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "calls.jsonl")
 	calls := "[\"put\",\"x\",1]\n\n{\"query\":[\"get\",\"x\"]}\n"
@@ -177,8 +206,11 @@ func TestVerifyGivesATransportItsOptions(t *testing.T) {
 		"blind":  {"TLS": fail, "Identities": fail},
 		"memory": {"TLS": skipped, "Identities": pass, "SilentPeer": skipped},
 	} {
-		checks, _ := transportChecks(subject{name: name})
-		for _, c := range checks {
+		todo, err := transportChecks(subject{name: name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range todo.checks {
 			if want[c.name] == "" {
 				continue
 			}
