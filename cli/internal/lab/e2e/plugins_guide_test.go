@@ -11,11 +11,35 @@ import (
 // goFile matches an example that is a whole file of Go, and the name of its package.
 var goFile = regexp.MustCompile("(?s)```go\n((?://[^\n]*\n)?package (\\w+)\n.*?)```")
 
+// TestNewPluginsWork tests the module of each kind without a network, and follows the advice of
+// tidelock new to a node that answers.
+func TestNewPluginsWork(t *testing.T) {
+	for kind, call := range map[string]string{
+		"store": "put x 1", "transport": "put x 1", "machine": "put x 1",
+		"library": `add ann '"4242424242424242"'`,
+	} {
+		t.Run(kind, func(t *testing.T) {
+			output := outsideTheClone(t, ownAddress(), lineByLine("export GOPROXY=off\n"+
+				"next=$(tidelock new my-cards --plugin "+kind+" | sed -n 's/^next: //p')\n"+
+				"(cd my-cards && go test -v && go build && test -z \"$(gofmt -l .)\")\n"+
+				"eval \"$next\" &\n"+
+				"tidelock call "+call))
+			if !strings.Contains(output, "--- PASS: TestConformance/") {
+				t.Errorf("no check has passed:\n%s", output)
+			}
+			if kind == "transport" && strings.Contains(output, "--- SKIP") {
+				t.Errorf("it does not reach grade A:\n%s", output)
+			}
+		})
+	}
+}
+
 // TestPluginsOfTheGuideKeepTheirContracts follows the pages on writing plugins in a module of its
 // own: it saves and copies the files, runs their tests, builds the binary and starts a node.
 func TestPluginsOfTheGuideKeepTheirContracts(t *testing.T) {
 	blocks := examplesOf(readPage(t, "plugins/writing-plugins.md"), "sh")
-	script := lineByLine(blocks[0])
+	begin, _ := cutLastLine(blocks[0])
+	script := lineByLine(begin)
 	for _, page := range pagesIn(t, "plugins") {
 		if page != "plugins/embedding.md" { // it has a module of its own; see TestEmbeddingGuideWorks
 			script += savingPlugins(readPage(t, page))
@@ -23,24 +47,19 @@ func TestPluginsOfTheGuideKeepTheirContracts(t *testing.T) {
 	}
 	checks, node := cutLastLine(blocks[1])
 	script += "unset BROKER\n" + lineByLine(checks) + node + " &\n" +
-		lineByLine("./cards client put x 1")
+		lineByLine("./cards client put x 1\n./cards log purge --confirm")
 
 	output := outsideTheClone(t, ownAddress(), script)
 	for name, want := range map[string]string{
-		"boltstore": "SKIP: TestConformance/PowerCut ",
+		"counted":   "PASS: TestConformance/Erase",
 		"filestore": "PASS: TestConformance/PowerCut ",
 		"bus":       "PASS: TestConformance/TLS ",
-		"mptcp":     "PASS: TestConformance/TLS ",
-		"luhn":      "PASS: TestV1/Frozen ",
 		"verbs":     "PASS: TestOutcomes ",
 	} {
 		before, _, passed := strings.Cut(output, "\nok  \texample.org/cards/"+name)
 		log := before[strings.LastIndex(before, "\nok  \t")+1:]
-		if !passed || !strings.Contains(log, want) {
-			t.Errorf("got for %s\n%s\nwant it to pass with %q", name, log, want)
-		}
-		if name != "boltstore" && strings.Contains(log, "--- SKIP") {
-			t.Errorf("%s does not reach grade A:\n%s", name, log)
+		if !passed || !strings.Contains(log, want) || strings.Contains(log, "--- SKIP") {
+			t.Errorf("got for %s\n%s\nwant it to pass with %q, and to skip nothing", name, log, want)
 		}
 	}
 }
