@@ -137,8 +137,16 @@ func noteVerb(name string, a *requests.Arguments) string {
 
 func noteSource(name string, a *requests.Arguments) string {
 	verb, isEarlier := noteVerb(name, a), requests.BringsEarlier(name, *a)
+	ledger := *a
+	change, _, isPlan := requests.ReadChange(name, &ledger)
 	src, language := a.Source()
 	switch {
+	case name == names.Push && change.Assume != "" && !isPlan:
+		verb += " --assume " + change.Assume
+	case name == names.Push && change.Assume != "":
+		verb += " --plan --assume " + change.Assume
+	case isEarlier && !isPlan && ledger.End() == nil:
+		verb = strings.Join(append([]string{"script rollback"}, change.Discard...), " --discard ") + " to"
 	case isEarlier && language&requests.PlanMark != 0:
 		verb = "script rollback --plan to"
 	case isEarlier:

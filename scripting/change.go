@@ -1,8 +1,10 @@
 package scripting
 
 import (
-	"encoding/json"
+	"bytes"
 	"slices"
+
+	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
@@ -15,6 +17,7 @@ import (
 //	Language   uint32                the version in which it is to run
 //	Replaces   [32]byte              the hash of the running script; only commands need it
 //	Assume     string                of a push: the data has had the new list up to this migration
+//	IsUpgrade  bool                  the next script has the running text; only commands need it
 //	IsRollback bool
 //	Libraries  []core.LibraryStatus  of a rollback: those of the script that are not built in
 //	Discard    []string              what a rollback may lose, as in discards, or DiscardAll
@@ -28,6 +31,8 @@ const DiscardAll = requests.DiscardAll
 // Command makes the command that replaces the script. It answers deploy.Installed.
 func (c Change) Command() ([]byte, error) {
 	switch {
+	case c.IsUpgrade:
+		return EncodeUpgrade(c.Replaces, c.Language)
 	case c.Text == nil:
 		return EncodeRollback(c.Replaces)
 	case c.options() == nil:
@@ -39,7 +44,9 @@ func (c Change) Command() ([]byte, error) {
 // Plan makes the command that tries the change on the real state, and changes nothing. It answers
 // deploy.Report. It needs a Source, and version 7 of the language.
 func (c Change) Plan() ([]byte, error) {
-	if c.options() == nil {
+	if c.IsUpgrade {
+		return EncodeUpgradePlan(c.Language)
+	} else if c.options() == nil {
 		return EncodePlan(c.Source, c.Language)
 	}
 	return c.command(names.Push, c.Name, c.Text, requests.PlanMark+c.mark(), c.Replaces[:],
@@ -81,7 +88,7 @@ func (c Change) mark() uint32 {
 	return c.Language
 }
 
-// options returns the last argument, if the change has one; see requests.ReadOptions.
+// options returns the last argument, if the change has one; see requests.ReadChange.
 func (c Change) options() []any {
 	switch {
 	case c.IsRollback && c.Text != nil:
@@ -112,13 +119,7 @@ func (c Change) command(name string, args ...any) ([]byte, error) {
 
 // DecodeAnswer reads the result of a reserved call into a struct of package deploy.
 func DecodeAnswer(result []byte, into any) error {
-	fields, err := DecodeValue(result)
-	if err != nil {
-		return err
-	}
-	text, err := json.Marshal(fields)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(text, into)
+	d := msgpack.NewDecoder(bytes.NewReader(result))
+	d.SetCustomStructTag("json")
+	return d.Decode(into)
 }

@@ -211,10 +211,10 @@ func (e *export) hasExpired(expires []byte) bool {
 type exportedMap struct {
 	*spool.Cursor
 	script     *script.Script
-	number     int    // in the script; -1: it is not declared
-	name       []byte // for SnapshotRow.Map
-	isPending  bool   // rows from convertsAt on are not converted yet
-	convertsAt string
+	number     int           // in the script; -1: it is not declared
+	name       []byte        // for SnapshotRow.Map
+	conversion string        // the stored script.Conversion; empty: all rows are converted
+	convertsAt string        // its cursor
 	marks      *spool.Cursor // script.Written
 	buf        []byte
 }
@@ -231,7 +231,7 @@ func (e *export) open(name string) *exportedMap {
 		r := value.NewReader(conversion.Value)
 		r.Array()
 		next, err := r.Next() // see script.Conversion
-		m.isPending, m.convertsAt, conversion.Err = true, string(next.Bytes), err
+		m.conversion, m.convertsAt, conversion.Err = string(conversion.Value), string(next.Bytes), err
 	}
 	if conversion.Err != nil {
 		m.Valid, m.Err = false, conversion.Err
@@ -255,12 +255,12 @@ func (m *exportedMap) key() []byte {
 // emit yields a row with the current value, and reports whether the walk continues.
 func (m *exportedMap) emit(row SnapshotRow, yield func(SnapshotRow) bool) (bool, error) {
 	row.Value = m.Value
-	isWritten := script.VersionIn(script.Text(m.marks.Find(m.Key))) >= m.script.Version
+	mark := script.Text(m.marks.Find(m.Key))
 	if m.marks.Err != nil {
 		return false, m.marks.Err
 	}
-	if m.isPending && string(m.Key) >= m.convertsAt && !isWritten {
-		val, f := m.script.Convert(m.number, state.Pair{Key: string(m.Key), Val: string(m.Value)})
+	if m.conversion != "" && string(m.Key) >= m.convertsAt {
+		val, f := m.convert(state.Pair{Key: string(m.Key), Val: string(m.Value)}, mark)
 		if f != nil {
 			return false, script.Failed(f.Code, fmt.Sprintf("the row %s of '%s' cannot be converted: %s",
 				script.ShownKey(string(m.Key)), m.script.Collections[m.number].Name, f.Message)).Failure
@@ -268,6 +268,17 @@ func (m *exportedMap) emit(row SnapshotRow, yield func(SnapshotRow) bool) (bool,
 		row.Value = script.Raw(val)
 	}
 	return yield(row), nil
+}
+
+// convert is script.Script.Current for a row that the conversion has not reached.
+func (m *exportedMap) convert(row state.Pair, mark string) (string, *core.Failure) {
+	switch s := m.script; {
+	case s.Rules.Migrations:
+		return s.Migrator.ConvertRow(m.number, row, s.LevelBy(m.conversion, row.Key, mark))
+	case script.VersionIn(mark) >= s.Version:
+		return row.Val, nil
+	}
+	return m.script.Convert(m.number, row)
 }
 
 // emitOwned is emit for all rows of the owner with this key and this encoded id.

@@ -10,7 +10,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 	"github.com/tidelock-raft/tidelock/scripting/internal/takeover"
-	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -37,173 +36,72 @@ func (m *Machine) install(e *core.Entry, a *requests.Arguments) (core.Result, er
 	return m.replaceScript(e, next, s, nil, seed)
 }
 
-// push executes @push.
-func (m *Machine) push(e *core.Entry, a *requests.Arguments) (core.Result, error) {
-	src, language := a.Source()
-	from := a.Hash()
-	seed := readSeed(a, language)
-	running := m.installed.Load()
-	failure := a.End()
-	switch {
-	case failure != nil:
-		return core.Result{Failure: failure}, nil
-	case !installed.KnowsLanguage(language):
-		return core.Result{}, installed.LanguageError(language)
+// isChange reports whether a reserved command replaces the script by the rules of takeover.Change.
+func (m *Machine) isChange(name string, a requests.Arguments) bool {
+	if !changesScript(name) {
+		return false
 	}
-	if failure = running.CheckRunning(from); failure != nil {
-		return core.Result{Failure: failure}, nil
+	r, _, _ := requests.ReadChange(name, &a)
+	if !installed.KnowsLanguage(r.Language) { // the command has none, or stops the replica
+		r.Language = 0
 	}
-	next, s, failure := running.LoadNext(src.Name, src.Text, language, a.Links(), m.state.IsUnused)
-	if failure != nil {
-		return core.Result{Failure: failure}, nil
-	}
-	if s.IsFirst { // there is nothing to roll back to
-		return m.replaceScript(e, next, s, nil, seed)
-	}
-	return m.replaceScript(e, next, s, running.History(), seed)
+	return takeover.KeepsLedger(m.level, m.installed.Load(), r.Language)
 }
 
-// upgrade executes @upgrade.
-func (m *Machine) upgrade(e *core.Entry, a *requests.Arguments) (core.Result, error) {
-	language := a.Whole()
-	from := a.Hash()
-	var seed []byte
-	if upgradeHasSeed(language) {
-		seed = readSeed(a, language)
-	}
-	running := m.installed.Load()
+// change executes a push, an upgrade, a rollback, or their plan.
+func (m *Machine) change(e *core.Entry, name string, a *requests.Arguments) (core.Result, error) {
+	r, seed, isPlan := requests.ReadChange(name, a)
+	running, st := m.installed.Load(), &m.state
 	failure := a.End()
-	switch {
-	case failure != nil:
-		return core.Result{Failure: failure}, nil
-	case !installed.KnowsLanguage(language):
-		return core.Result{}, installed.LanguageError(language)
+	if failure == nil && name != names.Rollback && !installed.KnowsLanguage(r.Language) {
+		return core.Result{}, installed.LanguageError(r.Language)
 	}
-	if failure = running.CheckRunning(from); failure != nil {
-		return core.Result{Failure: failure}, nil
+	if failure == nil && !isPlan {
+		failure = running.CheckRunning(r.Replaces)
 	}
-	next, s, failure := running.LoadUpgraded(language)
-	if failure != nil {
-		return core.Result{Failure: failure}, nil
-	}
-	return m.replaceScript(e, next, s, running.History(), seed)
-}
-
-// rollback executes @rollback: the function rollback of the running script may undo its migration,
-// and the version before replaces it.
-func (m *Machine) rollback(e *core.Entry, a *requests.Arguments) (core.Result, error) {
-	from := a.Hash()
-	skips := m.state.Writer.Rules.Additions && a.Left() > 0 && a.Next(value.Bool).Bool
-	running := m.installed.Load()
-	failure := a.End()
+	var c *takeover.Change
 	if failure == nil {
-		failure = running.CheckRunning(from)
-	}
-	if failure == nil {
-		failure = running.CheckHistory()
+		c, failure = takeover.LoadChange(r, running, st.Writer, a.Links(), st.IsUnused)
 	}
 	if failure != nil {
 		return core.Result{Failure: failure}, nil
 	}
-	next, s, err := running.LoadPrevious()
-	if err != nil {
-		return core.Result{}, err
+	c.State, c.Old.Group, c.Next.Group = st, m.group, m.group
+	room := st.Room()
+	checkSize := func() *core.Failure { return st.ExceedsUnder(c.Next, room) }
+	if isPlan {
+		return m.plan(e, c, checkSize), nil
 	}
-	callsFunction := takeover.CallsRollback(m.state.Writer, s) && !skips
-	if callsFunction {
-		if r := m.callRollback(e, m.state.Writer, s.Version); r.Failure != nil {
-			m.state.Space.Rollback(0)
-			m.state.Effects.Rollback(0)
-			return r, m.reloadBroken(e.Index)
+	c.Next.Printer = st.Writer.Printer
+	undo, failure := c.Run(e, st.Space, st.Effects, seed)
+	if failure == nil {
+		if failure = checkSize(); failure != nil {
+			undo()
 		}
 	}
-	isLeft, err := takeover.StaysMigrated(e, m.level, running, &m.state, s.Version, callsFunction)
-	if err != nil {
+	if failure != nil {
+		st.Space.Rollback(0)
+		st.Effects.Rollback(0)
+		return core.Result{Failure: failure}, m.reloadBroken(e.Index)
+	}
+	if err := m.adopt(e, c.Target, c.Next, c.History()); err != nil {
 		return core.Result{}, err
 	}
-	r, err := m.replaceScript(e, next, s, running.Previous[1:], nil)
-	if err != nil || r.Failure != nil {
-		return r, err
-	}
-	m.state.WithdrawAcceptance(s.Version)
-	if isLeft {
-		m.state.RecordMigrated(running.Version)
-	}
-	return r, nil
+	return requests.ReplyWith(c.Answer(e.Index)), m.reloadBroken(e.Index)
 }
 
-func recordsMigrations(m *Machine) bool { return m.level >= core.LevelLeftMigrations }
-
-// accept executes names.Accept.
-func (m *Machine) accept(_ *core.Entry, a *requests.Arguments) (core.Result, error) {
-	from, running := a.Hash(), m.installed.Load()
-	failure := a.End()
-	if failure == nil {
-		failure = running.CheckRunning(from)
-	}
-	if failure != nil {
-		return core.Result{Failure: failure}, nil
-	}
-	m.state.AcceptMigrated(running.Version)
-	return requests.Reply(running.Summary()), nil
+// plan executes the plan of a change, in which nothing is printed.
+func (m *Machine) plan(e *core.Entry, c *takeover.Change, check func() *core.Failure) core.Result {
+	st, printer := &m.state, c.Old.Printer
+	c.Old.Printer = nil
+	result := c.Plan(e, st.Space, st.Effects, check)
+	c.Old.Printer = printer
+	st.Space.KeepMisses(0)
+	st.Space.Commit() // of nothing; it frees the memory of what was rolled back
+	return result
 }
 
-// callRollback calls the function rollback of s. The caller commits or rolls back.
-func (m *Machine) callRollback(e *core.Entry, s *script.Script, to int) core.Result {
-	s.Group = m.group
-	bound, restore := m.state.BoundMigration(s)
-	defer restore()
-	return takeover.CallWithin(bound, s, e, m.state.Space, m.state.Effects, script.Rollback, to)
-}
-
-// applyEarlier executes a command that requests.BringsEarlier.
-func (m *Machine) applyEarlier(e *core.Entry, a *requests.Arguments) (core.Result, error) {
-	src, marked := a.Source()
-	from := a.Hash()
-	language, _ := requests.EarlierLanguage(marked &^ requests.PlanMark)
-	earlier := Earlier{Source: src, Language: language}
-	if marked&requests.PlanMark != 0 {
-		result := takeover.PlanRollback(e, m.installed.Load(), &m.state, earlier, a, m.callRollback)
-		return result, m.reloadBroken(e.Index)
-	}
-	return m.extendHistory(earlier, from, a), nil
-}
-
-// extendHistory executes the command of EncodeHistory.
-func (m *Machine) extendHistory(
-	e Earlier, from [sha256.Size]byte, a *requests.Arguments,
-) core.Result {
-	seed, running := a.Hash(), m.installed.Load()
-	failure := a.End()
-	if failure == nil {
-		failure = running.CheckRunning(from)
-	}
-	if failure != nil {
-		return core.Result{Failure: failure}
-	}
-	if _, ok := running.KeptText(sha256.Sum256(e.Text)); ok {
-		return requests.Reply(running.Summary())
-	}
-	oldest, s, failure := running.LoadEarlier(e.Text, e.Language, a.Links(), running.Version)
-	if failure != nil {
-		return core.Result{Failure: failure}
-	}
-	next, failure := running.WithOldest(oldest)
-	if failure != nil {
-		return core.Result{Failure: failure}
-	}
-	if s.Draws && !script.HasRandomKey(m.state.Space.Live()) { // @rollback has no seed
-		if _, err := m.state.Space.Arrange(takeover.WithRandomKey(m.state.Space.Names())); err != nil {
-			return script.Failed(Refused, err.Error())
-		}
-		script.Reseed(m.state.Space, seed[:])
-		m.state.Space.Commit()
-	}
-	m.activate(next, m.state.Writer, m.state.Space)
-	return requests.Reply(next.Summary())
-}
-
-// replaceScript migrates the state to next and runs it from now on, with s as its writer. After a
+// replaceScript runs next from now on, with s as its writer, without the ledger. After a
 // failure, script and state are as before the entry.
 func (m *Machine) replaceScript(
 	e *core.Entry, next *installed.Script, s *script.Script, past []installed.Past, seed []byte,
@@ -229,6 +127,21 @@ func (m *Machine) replaceScript(
 		st.Effects.Rollback(0)
 		return core.Result{Failure: failure}, m.reloadBroken(e.Index)
 	}
+	if err := m.adopt(e, next, s, past); err != nil {
+		return core.Result{}, err
+	}
+	answer := next.Summary()
+	if s.Doubt != "" {
+		answer["invariant"] = s.Doubt
+	}
+	return requests.Reply(answer), m.reloadBroken(e.Index)
+}
+
+// adopt commits a state that is arranged for next, and runs next from now on.
+func (m *Machine) adopt(
+	e *core.Entry, next *installed.Script, s *script.Script, past []installed.Past,
+) error {
+	st := &m.state
 	if s.Rules.ChecksInvariant && st.Writer.Version != 0 && s.Doubt == "" {
 		if f := takeover.InvariantOf(s, st.Space.Live()); f != nil && f.Code != Limit {
 			s.Doubt = takeover.OutcomeOf(f)
@@ -240,22 +153,19 @@ func (m *Machine) replaceScript(
 	st.SetHadRows(st.HadRows() || stored.CountsAsUsed(st.Writer))
 	m.activate(next.InstallAt(e.Index, past), s, st.Space)
 	if err := followZoneRules(st, e.Time/1e6); err != nil {
-		return core.Result{}, fmt.Errorf("move the schedules at index %d: %w", e.Index, err)
+		return fmt.Errorf("move the schedules at index %d: %w", e.Index, err)
 	}
 	if err := m.timers.Adopt(e.Time/1e6, st.NextTime); err != nil {
-		return core.Result{}, fmt.Errorf("replace the script at index %d: %w", e.Index, err)
+		return fmt.Errorf("replace the script at index %d: %w", e.Index, err)
 	}
 	m.timers.ReportSkipped(e)
-	answer := next.Summary()
-	if s.Doubt != "" {
-		answer["invariant"] = s.Doubt
-	}
-	return requests.Reply(answer), m.reloadBroken(e.Index)
+	return nil
 }
 
-// AllowSameVersion lets a push replace the script by one of the same version, without migrate. It
-// is called before the machine is used. It changes what entries do, so it is only for a throwaway
-// cluster, all of whose machines call it.
+// AllowSameVersion lets a push replace the script by one of the same version, and reverse
+// the migrations that this one lacks or has changed, whatever that loses. It is called before the
+// machine is used. It changes what entries do, so it is only for a throwaway cluster, all of whose
+// machines call it.
 func (m *Machine) AllowSameVersion() { m.installed.Load().AllowsSameVersion = true }
 
 // changesScript reports whether a reserved command may run migrate, rollback or invariant.

@@ -67,26 +67,8 @@ func EncodeUpgrade(from [sha256.Size]byte, language uint32) ([]byte, error) {
 	return EncodeCall(names.Upgrade, language, from[:])
 }
 
-// EncodeScript makes the query that describes the script which runs: a map of name, version, hash
-// (in hexadecimal), index, language, source, and history, an array of maps of version, hash, index
-// and language, the one that a rollback returns to first. It also has those arrays of
-// EncodeProgress that are not empty. A script with libraries that are not built in has them as
-// libraries, an array of maps of name, version and hash.
+// EncodeScript makes the query that answers deploy.Running.
 func EncodeScript() ([]byte, error) { return EncodeCall(names.Script) }
-
-// EncodeRehearse makes the query that tries a push on a copy of state and timers, with ctx as of
-// the last entry applied. It returns a map of name, version, hash, from (the version that runs),
-// replaces (its hash), steps, memory, and of the maps before, after and hidden: how many items the
-// collections have, by name; hidden ones are kept, out of reach of the new script. The command of
-// EncodePlan needs no copy.
-func EncodeRehearse(src Source) ([]byte, error) {
-	return EncodeRehearseIn(src, OldestLanguage)
-}
-
-// EncodeRehearseIn is EncodeRehearse for another version of the language.
-func EncodeRehearseIn(src Source, language uint32) ([]byte, error) {
-	return EncodeCall(names.Rehearse, src.Name, src.Text, language)
-}
 
 // The limits of the history that rollbacks can return to.
 const (
@@ -94,9 +76,7 @@ const (
 	MaxPastBytes = installed.MaxPastBytes // 1 MiB of their texts
 )
 
-// EncodePlan makes the command that tries a push of a script in a version of the language, from 7
-// on, and changes nothing. Its result is that of EncodeRehearse. All nodes need that version. From
-// version 12 on, if migrate has run, the result also has writes: reserved.Writes, as in JSON.
+// EncodePlan is Change.Plan for a push.
 func EncodePlan(src Source, language uint32) ([]byte, error) {
 	return EncodePushIn(src, [sha256.Size]byte{}, requests.PlanMark+language)
 }
@@ -106,23 +86,7 @@ func EncodeUpgradePlan(language uint32) ([]byte, error) {
 	return EncodeUpgrade([sha256.Size]byte{}, requests.PlanMark+language)
 }
 
-// EncodeTrial makes the query that tries the functions of convert of a new version on a page of
-// rows, and fails for the first row that they cannot convert. The first cursor is empty. It returns
-// a map of rows (how many it has tried), total, next (the cursor of the next page, if there is
-// one), builds (the number of orders that the command of EncodePrepare would build), and replaces
-// and language (the hash of the running script, and its version of the language). It has building
-// if builds exist already, and services and webhooks, with spaces between them, if the new version
-// has any. A zero Source stands for the version that a rollback returns to, which converts nothing.
-//
-// From version 11 of the language on, the query also compares the rows, after convert, with their
-// declared types. If the new version has any, the map has read and all, which are rows and total
-// for both tasks, and migrates, which says whether migrate may yet change the rows. If rows of the
-// page do not fit, it has misfits: a list of maps of collection, checked, count, and first,
-// which describes up to three of these rows.
-//
-// From release 0.8 on, if the new version has convert, the map has writes (reserved.Writes of the
-// page, as in JSON) and invariant (whether the version has one; see reserved.Invariant). It has
-// guards_migrate if the push would run migrate, after whose writes an invariant must hold.
+// EncodeTrial is Change.Trial for a push or, with a zero Source, for a rollback.
 func EncodeTrial(src Source, language uint32, cursor string) ([]byte, error) {
 	return EncodeCall(requests.TrialQuery, src.Name, string(src.Text), language, cursor)
 }
@@ -151,11 +115,7 @@ func EncodePrepareIn(src Source, from [sha256.Size]byte, language uint32) ([]byt
 // as builds.
 func EncodeCancel() ([]byte, error) { return EncodeCall(requests.CancelCommand) }
 
-// EncodeProgress makes the query that describes the work that runs in steps. It returns a map
-// with the arrays builds and conversions. Their elements are maps of
-// collection, rows and done, the number of rows that the steps have passed. A build also has order,
-// target (the hash of the script that needs it) and complete. A conversion that has stopped has key
-// and failure.
+// EncodeProgress makes the query that answers deploy.Progress.
 func EncodeProgress() ([]byte, error) { return EncodeCall(requests.ProgressQuery) }
 
 // Earlier is a version of a script that a rollback can return to. Its fields are:
@@ -164,9 +124,7 @@ func EncodeProgress() ([]byte, error) { return EncodeCall(requests.ProgressQuery
 //	Language  uint32                the version that it runs in
 //	Libraries []core.LibraryStatus  those that are not built in
 //
-// Its method Mark returns the argument language by which the query of EncodeTrial is about a
-// rollback to this version. The answer then has invariant (whether the version has one) and mends
-// (whether a function rollback runs).
+// Its method Mark returns the argument language by which a call is about a rollback to it.
 type Earlier = requests.Earlier
 
 // EncodeKeptSource makes the query for the source of the running script or of one in its history.

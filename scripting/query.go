@@ -62,6 +62,7 @@ func (m *Machine) viewOf(rows, timers *state.View) views.Config {
 	return views.Config{
 		Script: m.installed.Load(), Last: m.last, Rows: rows, Effects: timers, HadRows: m.state.HadRows(),
 		Recent: m.observers.Recent(), Subscribers: &m.subscribers, Wall: m.wall, Find: handlerOf,
+		Level: m.level,
 	}
 }
 

@@ -26,6 +26,9 @@ func (m *Machine) applyReserved(e *core.Entry, o *opened) (core.Result, error) {
 	if m.state.MustShrink() && changesScript(name) {
 		return core.Result{Failure: m.state.Refusal()}, nil
 	}
+	if m.isChange(name, *a) {
+		return m.change(e, name, a)
+	}
 	if p, ok := takeover.OpenPlan(name, *a); ok {
 		return p.Execute(e, m.installed.Load(), &m.state), nil
 	}

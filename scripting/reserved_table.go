@@ -78,7 +78,7 @@ var reservedCalls = map[string]reservedRow{
 		&command{fromLanguage7, runPrepare, ofAdmin, noteVerb, bySize, never}, nil},
 	requests.CancelCommand: {noSubject,
 		&command{fromLanguage7, runCancel, ofAdmin, noteVerb, neverGrows, never}, nil},
-	names.Rehearse:         {"script", nil, &query{(*views.View).Rehearse, ofAdmin}},
+	names.Rehearse:         {"script", nil, nil}, // its subject is in old results
 	requests.TrialQuery:    {noSubject, nil, &query{(*views.View).Trial, ofAdmin}},
 	requests.ProgressQuery: {noSubject, nil, &query{(*views.View).Progress, ofAdmin}},
 	names.Losses:           {noSubject, nil, &query{(*views.View).Losses, ofAdmin}},

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/views"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -29,9 +30,6 @@ func (m *Machine) route(e *core.Entry, a *requests.Arguments) (core.Result, erro
 	m.user, m.wrapped = user, opened{}
 	return result, nil
 }
-
-// noRows is the cursor of a trial in a map that no script has.
-const noRows = "@"
 
 // HasRoutes reports whether the running script has routes. It may be called from any goroutine.
 func (m *Machine) HasRoutes() bool {
@@ -76,7 +74,7 @@ func TrialOfWebhooks(command []byte) (query []byte, from [sha256.Size]byte) {
 	}
 	mayHaveWebhooks := len(src.Text) == 0 || bytes.Contains(src.Text, []byte("webhook"))
 	if a.IsValid() && mayHaveWebhooks {
-		query, _ = EncodeTrial(src, language, noRows) // the command had the same strings
+		query, _ = EncodeTrial(src, language, views.NoRows) // the command had the same strings
 	}
 	return query, from
 }

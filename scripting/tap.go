@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/current"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
@@ -46,45 +46,51 @@ func (t tapped) Level() core.FeatureLevel { return t.m.level }
 func (t tapped) RecordCount() int { return t.m.state.RecordCount() }
 
 func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure) {
-	space, f := t.migrate(s, e)
+	space, f := t.migrate(t.changeTo(s, t.m.state.Writer), e)
 	if f == nil {
 		space.Commit()
 	}
 	return space, f
 }
 
+// changeTo returns the push of a script, in any version, over the running one.
+func (t tapped) changeTo(s, old *script.Script) *takeover.Change {
+	return takeover.NewPush(t.m.installed.Load(), old, s, t.m.level)
+}
+
 func (t tapped) Preview(s *script.Script, e *core.Entry) (all names.Writes, _ *core.Failure) {
 	view := t.m.state.Space.View()
 	defer view.Release()
-	s.TimeZones.Trial = view
-	rows := takeover.NewRowTrial(s, t.m.state.Writer, view, math.MaxInt64)
-	if f := rows.TryPage("", "", map[string]any{}); f != nil {
+	c, trial := t.changeTo(s, t.m.state.Writer), deploy.Trial{}
+	if f := c.Resolve(view); f != nil {
 		return nil, f
 	}
-	all, s.TimeZones.Trial = rows.Writes(), nil
-	if takeover.Migrates(s, t.m.state.Writer) {
-		space, f := t.migrate(s, e)
-		if f != nil {
-			return all, f
-		}
-		all.Add(takeover.MigrationWrites(s, space)...)
-		space.Memory().Discard()
+	if f := c.TryPage(view, "", "", math.MaxInt64, &trial); f != nil {
+		return nil, f
 	}
+	all = trial.Writes
+	c.CountWrites(&all)
+	space, f := t.migrate(c, e)
+	if f != nil {
+		return all, f
+	}
+	space.Memory().Discard()
 	old, err := t.m.installed.Load().NewUnrecorded()
 	if err != nil {
 		return all, script.Failed(Error, err.Error()).Failure
 	}
-	push, entry := takeover.NewTrial(nil, nil, old, s), *e
+	entry := *e
 	entry.Index = tap.UnusedIndex
-	verdict, why := views.JudgeInvariant(push, view, t.m.state.Effects.Live(), entry)
-	if verdict == names.InvariantBreaks {
-		return all, script.Failed(Refused, why).Failure
+	verdict := views.JudgeInvariant(t.changeTo(s, old), view, t.m.state.Effects.Live(), entry,
+		func() bool { return false })
+	if verdict.Verdict == names.InvariantBreaks {
+		return all, script.Failed(Refused, verdict.Why).Failure
 	}
 	return all, nil
 }
 
-// migrate is Migrate without the commit.
-func (t tapped) migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure) {
+// migrate runs a push on a copy of the rows, which it does not commit.
+func (t tapped) migrate(c *takeover.Change, e *core.Entry) (*state.Space, *core.Failure) {
 	m := t.m
 	var seed []byte // a new key would change every token
 	if !script.HasRandomKey(m.state.Live) {
@@ -96,10 +102,8 @@ func (t tapped) migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Fa
 	m.state.Effects.Begin(tap.UnusedIndex)
 	defer m.state.Effects.Begin(e.Index)
 	defer m.state.Effects.Rewind(m.state.Effects.Position())
-	s.Group = m.group
-	var unbounded current.MigrationBound
-	_, f := takeover.TakeState(s, e, m.state.Writer, space, m.state.Effects, seed, unbounded)
-	if f != nil {
+	c.Next.Group = m.group
+	if _, f := c.Run(e, space, m.state.Effects, seed); f != nil {
 		return nil, f
 	}
 	return space, nil

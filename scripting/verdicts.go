@@ -75,7 +75,7 @@ func verdictOn(running *installed.Script, command []byte) *verdict {
 		return nil
 	case name == names.Push && !requests.BringsEarlier(name, *a):
 		src, language = requests.ReadTarget(a)
-	case name == names.Prepare:
+	case name == names.Prepare && !requests.NeedsLedger(name, *a):
 		src, _, language = a.File(), a.Hash(), requests.ReadPreparedLanguage(a)
 	case name == names.Upgrade:
 		if language, _ = requests.Planned(name, a.Whole()); language > running.Language {

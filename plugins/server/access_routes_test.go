@@ -155,7 +155,7 @@ var routeRoles = []struct {
 	{"native keyed", writers, nativeCall(core.RequestKeyed, "put")},
 	{"native query", readers, nativeCall(core.RequestQuery, "len")},
 	{"native query", readers, nativeCall(core.RequestQuery, "@script")},
-	{"native query", admins, nativeCall(core.RequestQuery, "@rehearse")},
+	{"native query", admins, nativeCall(core.RequestQuery, "@trial")},
 	{"native status", readers, client.Request{}},
 	{"native probe", readers, client.Request{Kind: core.RequestProbe}},
 	{"native change", operators, client.Request{Kind: core.RequestChange}},

@@ -4,7 +4,8 @@
 package deploy
 
 import (
-	"encoding/json"
+	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
 
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
@@ -59,12 +60,13 @@ type Report struct {
 // Counts has numbers of rows by the names of collections.
 type Counts map[string]int64
 
-// UnmarshalJSON also reads an empty array, which is how a machine encodes an empty map.
-func (c *Counts) UnmarshalJSON(text []byte) error {
-	if *c = (Counts{}); string(text) == "[]" {
-		return nil
+// DecodeMsgpack also reads an empty array, which is how a machine encodes an empty map.
+func (c *Counts) DecodeMsgpack(d *msgpack.Decoder) error {
+	*c = Counts{}
+	if code, err := d.PeekCode(); err != nil || code == msgpcode.FixedArrayLow {
+		return d.Skip()
 	}
-	return json.Unmarshal(text, (*map[string]int64)(c))
+	return d.Decode((*map[string]int64)(c))
 }
 
 // Trial is the answer for one page of a trial. A trial tries convert on the maps that the entry

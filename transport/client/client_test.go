@@ -405,27 +405,6 @@ func TestSlowQueryIsAnsweredInTheEnd(t *testing.T) {
 	}
 }
 
-func TestSlowRehearsalStaysOnOneNode(t *testing.T) {
-	inBubble(t, 3, func(t *testing.T, nodes cluster, n network) {
-		var asked atomic.Int64
-		for _, node := range nodes {
-			node.set(func(r core.Request) *core.Reply {
-				asked.Add(1)
-				time.AfterFunc(5*time.Second, func() { r.Caller.Replied(r.Token, *node.echo(r)) })
-				return nil
-			})
-		}
-		data, err := scripting.EncodeRehearse(scripting.Default())
-		if err != nil {
-			t.Fatal(err)
-		}
-		c := open(t, client.Config{Endpoints: nodes.addrs(), Dial: n.dial, AttemptTimeout: time.Second})
-		if _, err := c.Do(t.Context(), get(string(data))); err != nil || asked.Load() != 1 {
-			t.Errorf("got %v after %d attempts, want an answer after one", err, asked.Load())
-		}
-	})
-}
-
 // TestRollingRestartLosesNoCommand closes the servers under load, one after the other. Each command
 // must be carried out once, and none may have an unknown outcome.
 func TestRollingRestartLosesNoCommand(t *testing.T) {

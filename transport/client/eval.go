@@ -12,7 +12,7 @@ const (
 	// node merely because it takes long.
 	evaluation = "\x92\xa5@eval"
 	// These begin the query @invariant for a push and for a rollback. It counts as an evaluation.
-	pushCheck, rollbackCheck = "\x94\xaa@invariant", "\x96\xaa@invariant"
+	pushCheck, rollbackCheck = "\x94\xaa@invariant", "\x95\xaa@invariant"
 	// evaluationTime bounds a forwarded evaluation whose client has named no deadline.
 	evaluationTime = time.Minute
 	// leavePause is the time between two checks that the client of a forwarded evaluation still waits.

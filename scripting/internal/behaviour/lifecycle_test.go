@@ -211,7 +211,7 @@ func TestHistoryIsBounded(t *testing.T) {
 	}
 }
 
-func TestScriptAndRehearsal(t *testing.T) {
+func TestQueryDescribesScript(t *testing.T) {
 	l := newLiving(t, Default())
 	ask := func(data []byte, err error) string {
 		return shown1(t, l.Query(must(t, data, err)))
@@ -223,33 +223,9 @@ func TestScriptAndRehearsal(t *testing.T) {
 		`migrate = function() for i = 1, 5 do b:set(i, ctx.time()) end end`)
 	l.do(install(t, one))
 	l.do(encode(t, "set", "x", 1))
-	before := snapshotOf(t, l.Machine)
-	hash1, hash2 := sha256.Sum256(one.Text), sha256.Sum256(two.Text)
-	got := ask(EncodeRehearse(two))
-	for _, want := range []string{
-		`"after":{"b":5,"b2":0}`, `"before":{"a":1}`, `"hidden":{"a":1}`, `"from":1`, `"version":2`,
-		fmt.Sprintf(`"hash":"%x"`, hash2), fmt.Sprintf(`"replaces":"%x"`, hash1), `"steps":`, `"memory":`,
-	} {
-		if !strings.Contains(got, want) {
-			t.Errorf("rehearsal: got %s, want %s", got, want)
-		}
-	}
-	for src, want := range map[string]string{
-		string(one.Text): "version: ",
-		"return {":       "refused: f.lua:1",
-		string(shop(2, mapA,
-			"migrate = function() a:set(1, 1) fail('no', 'x') end").Text): "no: migrate: x",
-	} {
-		got := ask(EncodeRehearse(Source{Name: "f.lua", Text: []byte(src)}))
-		if !strings.HasPrefix(got, want) {
-			t.Errorf("rehearsal: got %s, want %s", got, want)
-		}
-	}
-	if !bytes.Equal(before, snapshotOf(t, l.Machine)) {
-		t.Error("a rehearsal left a trace")
-	}
+	hash1 := sha256.Sum256(one.Text)
 	l.do(pushOver(t, l.Machine, two))
-	got = ask(EncodeScript())
+	got := ask(EncodeScript())
 	for _, want := range []string{
 		`"version":2`, `"index":3`, fmt.Sprintf(`"language":%d,`, OldestLanguage), `"source":"local b`,
 		fmt.Sprintf(`"history":[{"hash":"%x","index":1,"language":5,"version":1}]`, hash1),

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -79,25 +78,6 @@ func TestPlanLeavesNoTrace(t *testing.T) {
 				t.Errorf("language %d: got %s, want %s and equal states", language, got, want)
 			}
 		}
-	}
-}
-
-func TestRehearsalSeesTimersAsAPlanDoes(t *testing.T) {
-	l := newAlarms(t, 6)
-	data, err := EncodeRehearseIn(nextAlarms(""), NewestLanguage)
-	before := l.Digest()
-	got := shown1(t, queryOnView(t, l.Machine, core.Request{Data: must(t, data, err)}))
-	got = strings.Replace(got, `"index":2`, `"index":3`, 1) // a rehearsal has no entry
-	if want := l.do(planOf(t, nextAlarms(""))); got != want || l.Digest() != before {
-		t.Errorf("got  %s\nwant %s, and no change", got, want)
-	}
-}
-
-func TestAbandonedRehearsalFails(t *testing.T) {
-	data, err := EncodeRehearseIn(nextAlarms(""), NewestLanguage)
-	r := core.Request{Data: must(t, data, err), Caller: &leaver{}}
-	if f := queryOnView(t, newAlarms(t, 6).Machine, r).Failure; f == nil || f.Code != Limit {
-		t.Errorf("got failure %v, want %s", f, Limit)
 	}
 }
 

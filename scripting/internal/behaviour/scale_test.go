@@ -95,28 +95,6 @@ func BenchmarkRestore(b *testing.B) {
 	}
 }
 
-// BenchmarkRehearse tries a new version on a million keys.
-func BenchmarkRehearse(b *testing.B) {
-	m, _, _ := loaded(b, million)
-	next := bytes.Replace(Default().Text, []byte("version = 1,"),
-		[]byte(`version = 2, migrate = function() kv:set("new", 1) end,`), 1)
-	request, err := EncodeRehearse(Source{Name: "kv.lua", Text: next})
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.ResetTimer()
-	for range b.N {
-		v, err := m.View()
-		if err != nil {
-			b.Fatal(err)
-		}
-		if r := v.Query(request); r.Failure != nil {
-			b.Fatal(r.Failure)
-		}
-		v.Release()
-	}
-}
-
 func BenchmarkGet(b *testing.B) {
 	m, _, _ := loaded(b, 100_000)
 	request := encode(b, "get", "key-00000077")

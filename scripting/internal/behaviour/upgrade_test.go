@@ -70,29 +70,12 @@ func TestPushKeepsTheLanguage(t *testing.T) {
 		l := newLiving(t, src)
 		install, err := EncodeInstallIn(src, language)
 		l.want(must(t, install, err), "{")
-		rehearse, err := EncodeRehearse(next)
-		if got := shown1(t, l.Query(must(t, rehearse, err))); !strings.HasPrefix(got, "{") {
-			t.Errorf("rehearsed in version %d: got %s", language, got)
-		}
 		push, err := EncodePush(next, sha256.Sum256(src.Text))
 		l.want(must(t, push, err), "{")
 		l.want(encode(t, "put", "a", "b"), fmt.Sprint(language == NewestLanguage))
 		if runs, _ := l.Running(); runs.Language != language || runs.Version != 2 {
 			t.Errorf("got script version %d in version %d of the language, want 2 in %d", runs.Version,
 				runs.Language, language)
-		}
-	}
-}
-
-// TestRehearsalOfUpgrade takes the text that runs for a newer version of the language alone.
-func TestRehearsalOfUpgrade(t *testing.T) {
-	src := Source{Name: "tells.lua", Text: []byte(tells)}
-	l := newLiving(t, src)
-	l.want(install(t, src), "{")
-	for language, want := range map[uint32]string{5: "version: ", 6: "{", 13: "{", 14: "refused: "} {
-		data, err := EncodeRehearseIn(src, language)
-		if got := shown1(t, l.Query(must(t, data, err))); !strings.HasPrefix(got, want) {
-			t.Errorf("in version %d: got %s, want %s", language, got, want)
 		}
 	}
 }

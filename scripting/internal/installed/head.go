@@ -39,7 +39,7 @@ const (
 func (i *Script) appendHead(dst []byte) []byte {
 	var all []Past
 	if i.program != nil {
-		all = append([]Past{i.asPast()}, i.Previous...)
+		all = append([]Past{i.AsPast()}, i.Previous...)
 	}
 	newest := uint32(OldestLanguage)
 	for _, e := range all {

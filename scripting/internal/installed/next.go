@@ -94,7 +94,7 @@ func (i *Script) LoadEarlier(
 // WithOldest returns a copy of i whose history ends with one more script, whose Index is zero. It
 // fails if that is not of a lower version than all others, or exceeds the limits of the history.
 func (i *Script) WithOldest(oldest *Script) (*Script, *core.Failure) {
-	past, size := append(slices.Clone(i.Previous), oldest.asPast()), 0
+	past, size := append(slices.Clone(i.Previous), oldest.AsPast()), 0
 	for _, e := range past {
 		size += len(e.Text)
 	}
@@ -124,7 +124,7 @@ func (i *Script) oldestVersion() int {
 
 // KeptText returns the text of the script with this hash, if it runs or is in the history.
 func (i *Script) KeptText(hash [sha256.Size]byte) (text []byte, ok bool) {
-	for _, e := range append([]Past{i.asPast()}, i.Previous...) {
+	for _, e := range append([]Past{i.AsPast()}, i.Previous...) {
 		if sha256.Sum256(e.Text) == hash {
 			return e.Text, true
 		}

@@ -131,7 +131,7 @@ func (i *Script) InstallAt(index core.Index, past []Past) *Script {
 
 // History returns the versions that a rollback of the next script can return to, this one first.
 func (i *Script) History() []Past {
-	past := append([]Past{i.asPast()}, i.Previous...)
+	past := append([]Past{i.AsPast()}, i.Previous...)
 	size := 0
 	for n, e := range past {
 		if size += len(e.Text); n == MaxPast || size > MaxPastBytes {
@@ -141,7 +141,8 @@ func (i *Script) History() []Past {
 	return past
 }
 
-func (i *Script) asPast() Past {
+// AsPast returns the script as a history has it.
+func (i *Script) AsPast() Past {
 	return Past{i.Index, i.Version, i.Language, i.Text, i.Links.List()}
 }
 

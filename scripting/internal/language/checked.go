@@ -47,7 +47,7 @@ func (s *interpreter) checkRow(f *lua.Frame, number int, key, row []byte) {
 }
 
 func (s *interpreter) checkRowType(f *lua.Frame, number int, key, row []byte) {
-	if s.function != "" && s.kind == script.Rollback { // it writes the rows of the previous version
+	if s.function != "" && s.kind == script.Rollback || s.isMigrating() { // rows of other versions
 		return
 	}
 	misfit := s.misfitOf(f, number, row)

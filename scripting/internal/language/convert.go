@@ -40,7 +40,7 @@ func (d *definition) converters(v lua.Value) {
 
 // current returns a stored value as the script sees it: converted, unless the steps have passed it.
 func (s *interpreter) current(f *lua.Frame, number int, key, val string) string {
-	if s.converters == nil { // this part is inlined
+	if s.converters == nil && s.migrations == nil { // this part is inlined
 		return val
 	}
 	return s.converted(f, s.View, number, key, val)
@@ -52,17 +52,22 @@ func (s *interpreter) converted(f *lua.Frame, v *state.View, number int, key, va
 	if val == "" || !c.Converts {
 		return val
 	}
+	row := state.Pair{Key: key, Val: val}
+	if s.evaluated != nil {
+		return s.convertEvaluated(f, v, number, row)
+	}
 	s.forConversion(f, func() {
 		if !s.isAhead(f, number, key) {
 			return
 		}
 		if c.MarksWrites {
 			f.Charge(script.KeySteps(len(key)), 0)
-			if s.IsWritten(v, number, key) {
-				return
-			}
 		}
-		val = s.convert(f, number, key, val)
+		if s.Rules.Migrations {
+			val = s.convertFrom(f, number, row, s.Level(v, number, key))
+		} else if !s.IsWritten(v, number, key) {
+			val = s.convert(f, number, row)
+		}
 	})
 	return val
 }
@@ -95,66 +100,85 @@ func (s *interpreter) markWritten(f *lua.Frame, number int, key []byte) {
 		if s.isAhead(f, number, script.Text(key)) {
 			f.Charge(script.TouchSteps(len(key)), s.WriteBytes(len(key)))
 			at, _ := s.Companion(number, script.Written)
-			s.Space.Set(at, key, value.AppendNumber(nil, float64(s.Version)))
+			if s.Rules.Migrations {
+				s.Space.Set(at, key, s.LevelMark(s.CallLevel()))
+			} else {
+				s.Space.Set(at, key, value.AppendNumber(nil, float64(s.Version)))
+			}
 		}
 	})
 }
 
 // convertAlone implements script.Script.Convert.
-func (s *interpreter) convertAlone(number int, row state.Pair) (val string, _ *core.Failure) {
+func (s *interpreter) convertAlone(number int, row state.Pair) (val string, failure *core.Failure) {
+	failure = s.alone(func(f *lua.Frame) { val = s.convert(f, number, row) })
+	return val, failure
+}
+
+// alone runs work as a call of its own.
+func (s *interpreter) alone(work func(*lua.Frame)) *core.Failure {
 	_, err := s.vm.Call(lua.FromNative(func(f *lua.Frame, _ []lua.Value) []lua.Value {
-		val = s.convert(f, number, row.Key, row.Val)
+		work(f)
 		return nil
 	}))
 	if err != nil {
-		return "", s.failure(err).Failure
+		return s.failure(err).Failure
 	}
-	return val, nil
+	return nil
 }
 
-// convert returns the new form of a row. It raises an error if the function breaks a rule on which
-// conversion in steps depends. A push in mid-conversion starts over, so a second conversion must
-// change nothing; and orders have the rows as they are stored.
-func (s *interpreter) convert(f *lua.Frame, number int, key, val string) string {
-	if s.evaluated != nil {
-		return s.convertEvaluated(f, number, key, val)
+// convert returns the new form of a row, in the versions before lua.Rules.Migrations. It raises an
+// error if the function breaks a rule on which their conversion in steps depends. A push in
+// mid-conversion starts over, so a second conversion must change nothing; and orders have the rows
+// as they are stored.
+func (s *interpreter) convert(f *lua.Frame, number int, row state.Pair) string {
+	c, fn := &s.Collections[number], s.converters[number]
+	next := s.callConverter(f, fn, "convert", number, row)
+	if next == row.Val {
+		return next
 	}
-	wasRandom := s.vm.AllowRandom(false)
-	reader := s.running
-	s.converting, s.running = true, s.converters[number]
-	defer func() {
-		s.converting, s.running = false, reader
-		s.vm.AllowRandom(wasRandom)
-	}()
-	c := &s.Collections[number]
-	next := s.callConverter(f, number, key, val)
-	if next == val {
-		return val
+	if order := s.changedOrder(f, c, row, next); order != "" {
+		f.Raisef("convert.%s changes a field of the index or order '%s'; convert the rows in one "+
+			"version, and index the field in the next", c.Name, order)
 	}
-	for _, o := range c.Orders() {
-		f.Charge((2+2*len(o.Fields))*(rankSteps(val)+rankSteps(next))+len(key)/16, 0)
-		if o.Each > 0 {
-			s.chargeEntries(f, o.By, key, val, next)
-		}
-		if !state.SamePlace(o.By, key, val, next) {
-			f.Raisef("convert.%s changes a field of the index or order '%s'; convert the rows in one "+
-				"version, and index the field in the next", c.Name, script.Clip(o.Name, state.MaxName))
-		}
-	}
-	again := s.callConverter(f, number, key, next)
-	if !s.isAlike(again, next) && !s.differOnlyInNulls(again, next) {
+	again := s.callConverter(f, fn, "convert", number, state.Pair{Key: row.Key, Val: next})
+	if !s.isAlike(again, next) && !s.differOnlyInNulls(fn, again, next) {
 		f.Raisef("convert.%s changes a row that it has converted already; it must return such a row "+
 			"as it is", c.Name)
 	}
 	return next
 }
 
-// callConverter calls the function of a map once.
-func (s *interpreter) callConverter(f *lua.Frame, number int, key, val string) string {
+// changedOrder names an order in which the next form of a row has another place, if there is one.
+func (s *interpreter) changedOrder(
+	f *lua.Frame, c *script.Collection, row state.Pair, next string,
+) string {
+	for _, o := range c.Orders() {
+		f.Charge((2+2*len(o.Fields))*(rankSteps(row.Val)+rankSteps(next))+len(row.Key)/16, 0)
+		if o.Each > 0 {
+			s.chargeEntries(f, o.By, row.Key, row.Val, next)
+		}
+		if !state.SamePlace(o.By, row.Key, row.Val, next) {
+			return script.Clip(o.Name, state.MaxName)
+		}
+	}
+	return ""
+}
+
+// callConverter calls a function of the field convert or revert once.
+func (s *interpreter) callConverter(
+	f *lua.Frame, fn lua.Value, field string, number int, row state.Pair,
+) string {
+	wasRandom, reader := s.vm.AllowRandom(false), s.running
+	s.converting, s.running = true, fn
+	defer func() {
+		s.converting, s.running = false, reader
+		s.vm.AllowRandom(wasRandom)
+	}()
 	f.Charge(convertSteps, 0)
-	v := lua.Arg(f.Call(s.converters[number], s.stored(f, number, val), keyValue(key)), 0)
+	v := lua.Arg(f.Call(fn, s.stored(f, number, row.Val), keyValue(row.Key)), 0)
 	if v.IsNil() || v == s.null {
-		f.Raisef("convert.%s must return the row", s.Collections[number].Name)
+		f.Raisef("%s.%s must return the row", field, s.Collections[number].Name)
 	}
 	return string(s.encodedRow(f, number, v))
 }

@@ -19,7 +19,6 @@ const EvalName = "eval"
 //
 // Its limit of memory applies to what it holds at a time, so the caller must watch it.
 func Evaluator(of *script.Script, rules lua.Rules) (*script.Script, error) {
-	rules.ConvertsApart = false // the limits of the other interpreter apply
 	s := newInterpreter(rules)
 	s.evaluated, s.Name, s.Version = of, EvalName, of.Version
 	s.Collections, s.Companions, s.Owned = of.Collections, of.Companions, of.Owned
@@ -128,11 +127,13 @@ func listCollections(s *script.Script) string {
 	return "the collections are: " + cmp.Or(strings.Join(names, ", "), "none")
 }
 
-// convertEvaluated is convert for an Evaluator.
-func (s *interpreter) convertEvaluated(f *lua.Frame, number int, key, val string) string {
-	next, failure := s.evaluated.Convert(number, state.Pair{Key: key, Val: val})
+// convertEvaluated is converted for an Evaluator.
+func (s *interpreter) convertEvaluated(
+	f *lua.Frame, v *state.View, number int, row state.Pair,
+) string {
+	next, failure := s.evaluated.Current(v, number, row)
 	if failure != nil {
-		f.Raisef("the row %s of '%s' cannot be converted: %s", script.ShownKey(key),
+		f.Raisef("the row %s of '%s' cannot be converted: %s", script.ShownKey(row.Key),
 			s.Collections[number].Name, failure.Message)
 	}
 	f.Charge(int(s.evaluated.Used().Steps), len(next))

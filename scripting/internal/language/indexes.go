@@ -89,6 +89,9 @@ func (s *interpreter) declareIndex(f *lua.Frame, name string, t *lua.Table) scri
 // checkIndexes raises an error if the last write breaks the rules of an index. The error undoes the
 // write, so the indexes of a running script have no other fault.
 func (s *interpreter) checkIndexes(f *lua.Frame, number int) {
+	if s.isMigrating() {
+		return
+	}
 	c := &s.Collections[number]
 	for i := range c.Indexes {
 		x := &c.Indexes[i]

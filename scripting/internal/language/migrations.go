@@ -196,10 +196,11 @@ func (r *migrationReader) discards(what string, v lua.Value) {
 }
 
 func isDiscard(text string) bool {
-	if name, field, ok := strings.Cut(text, "."); ok {
-		return script.IsName(name) && field != "" && len(field) <= value.MaxKey
+	if at := strings.IndexAny(text, ".["); at >= 0 {
+		return script.IsName(text[:at]) && at+1 < len(text) && len(text)-at <= value.MaxKey
 	}
-	return script.IsName(strings.TrimSuffix(text, "@expires"))
+	return text == script.TimersName || text == script.OutboxName ||
+		script.IsName(strings.TrimSuffix(text, "@expires"))
 }
 
 // checkFunctions checks that the functions come in pairs, and that the entry does something.

@@ -93,8 +93,8 @@ func (s *interpreter) withNulls(t *lua.Table) (*lua.Table, error) {
 }
 
 // differOnlyInNulls reports whether the running converter cannot tell two rows apart.
-func (s *interpreter) differOnlyInNulls(a, b string) bool {
-	return s.Rules.KeptNulls && !s.seesNulls(s.running) &&
+func (s *interpreter) differOnlyInNulls(fn lua.Value, a, b string) bool {
+	return s.Rules.KeptNulls && !s.seesNulls(fn) &&
 		bytes.Equal(jsonvalue.Plain(script.Raw(a)), jsonvalue.Plain(script.Raw(b)))
 }
 

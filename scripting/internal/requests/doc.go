@@ -8,6 +8,7 @@
 //	arguments.go  Arguments, which reads a reserved call; read this first
 //	names.go      names, failure codes and limits of reserved calls
 //	scripts.go    the script in a @push, and whether the call is a plan or about a rollback
+//	change.go     Change, the arguments of a push or a rollback
 //	batch.go      BatchRun, the loop of @batch
 //	run.go        a call's random seed, its reported cost and its reply; the query @route
 //	wait.go       the condition of a command that waits

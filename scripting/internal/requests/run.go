@@ -1,6 +1,11 @@
 package requests
 
 import (
+	"bytes"
+	"cmp"
+
+	"github.com/vmihailenco/msgpack/v5"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
@@ -32,4 +37,16 @@ func Reply(v any) core.Result {
 		return script.Failed(script.Error, err.Error())
 	}
 	return core.Result{Value: data}
+}
+
+// ReplyWith is Reply for a struct of package deploy.
+func ReplyWith(answer any) core.Result {
+	var encoded bytes.Buffer
+	e := msgpack.NewEncoder(&encoded)
+	e.SetCustomStructTag("json")
+	var fields any
+	if err := cmp.Or(e.Encode(answer), msgpack.Unmarshal(encoded.Bytes(), &fields)); err != nil {
+		return script.Failed(script.Error, err.Error())
+	}
+	return Reply(fields) // which sorts them
 }

@@ -35,14 +35,12 @@ func Planned(name string, argument uint32) (language uint32, isPlan bool) {
 }
 
 // A call brings an earlier version of the running script if earlierMark is added to its version of
-// the language:
+// the language. It is then about a rollback to that version; see ReadChange. Release 0.9 had two
+// other commands, which are only replayed:
 //
 //	@push(file, text, earlierMark + language, hash, seed)             adds it to the history
 //	@push(file, text, earlierMark + PlanMark + language, hash, skips, [text, language, ...])
 //	                                                                  plans a rollback to it
-//	@trial and @losses                                                 are about that rollback
-//	@trial(file, text, earlierMark + language, cursor, text, language, mended)
-//	                                                                  follows that rollback
 //
 // These commands have no names of their own; see PlanMark. To earlier releases they name an unknown
 // language, which Admit refuses. Needs reports EarlierNeeds for them, whatever language the scripts
@@ -59,9 +57,7 @@ type Earlier struct {
 	Libraries []core.LibraryStatus // those that are not built in
 }
 
-// Mark returns the argument language by which the query of scripting.EncodeTrial is about a
-// rollback to e. The answer then has invariant (whether e has one) and mends (whether a function
-// rollback runs).
+// Mark returns the argument language by which a call is about a rollback to e.
 func (e Earlier) Mark() uint32 { return earlierMark + e.Language }
 
 // EarlierLanguage undoes Earlier.Mark.
@@ -69,8 +65,7 @@ func EarlierLanguage(argument uint32) (language uint32, ok bool) {
 	return argument - earlierMark, installed.KnowsLanguage(argument - earlierMark)
 }
 
-// BringsEarlier reports whether a command is one of scripting.EncodeHistory or
-// scripting.EncodeRollbackPlan.
+// BringsEarlier reports whether a command is a @push with an earlier version.
 func BringsEarlier(name string, a Arguments) bool {
 	if name != names.Push {
 		return false
@@ -95,11 +90,13 @@ func ReadTarget(a *Arguments) (src Source, argument uint32) {
 // text and the hash of the running script. Without a text, @prepare is for a rollback.
 const PrepareLanguage = 8
 
-// ReadPreparedLanguage reads the version of the language that may end a @prepare. It returns
-// zero, and leaves the argument, for anything that version 7 has refused.
+// ReadPreparedLanguage reads the version of the language that may end a @prepare, or its
+// Earlier.Mark. It returns zero, and leaves the argument, for anything else.
 func ReadPreparedLanguage(a *Arguments) uint32 {
 	rest := *a
-	if language := rest.Whole(); language >= PrepareLanguage && installed.KnowsLanguage(language) {
+	language := rest.Whole()
+	if _, isEarlier := EarlierLanguage(language); isEarlier ||
+		language >= PrepareLanguage && installed.KnowsLanguage(language) {
 		*a = rest
 		return language
 	}

@@ -1,5 +1,5 @@
-// Package rowdiff counts the rows and the fields in which two forms of a collection differ. It is
-// for the reports of a push; package replay describes single differences, with their values.
+// Package rowdiff counts the rows and the fields in which two forms of a collection differ, for the
+// reports of a push, and finds what a migration loses. Package replay describes differences.
 package rowdiff
 
 import (
@@ -83,18 +83,7 @@ func (c *Counter) Writes() reserved.CollectionWrites {
 func (c *Counter) compareTables(a, b table, depth int) bool {
 	found, named, parent := 0, 0, len(c.path)
 	for a.val != nil || b.val != nil {
-		key, was, now := a.key, a.val, b.val
-		switch order := a.compare(&b); {
-		case order < 0:
-			now = nil
-			a.next()
-		case order > 0:
-			key, was = b.key, nil
-			b.next()
-		default:
-			a.next()
-			b.next()
-		}
+		key, was, now := nextPair(&a, &b)
 		if bytes.Equal(was, now) {
 			continue
 		}
@@ -106,6 +95,23 @@ func (c *Counter) compareTables(a, b table, depth int) bool {
 		c.path = c.path[:parent]
 	}
 	return found > 0 && named == found
+}
+
+// nextPair reads the field with the least key from two tables. A table that lacks it gives nil.
+func nextPair(a, b *table) (key value.Token, was, now []byte) {
+	key, was, now = a.key, a.val, b.val
+	switch order := a.compare(b); {
+	case order < 0:
+		now = nil
+		a.next()
+	case order > 0:
+		key, was = b.key, nil
+		b.next()
+	default:
+		a.next()
+		b.next()
+	}
+	return key, was, now
 }
 
 // compareFields counts the current field, whose values differ. It returns the result of count.

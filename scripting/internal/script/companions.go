@@ -25,7 +25,7 @@ const (
 	RowIDs        = "@row"              // the id of a row that owns others; see RemoveRow
 	DeletedRows   = "@gone"             // ids of deleted rows whose owned rows are not deleted yet
 	Converting    = "@convert"          // one Conversion, while rows are left to convert
-	Written       = "@written"          // the version that wrote a row ahead of that Conversion
+	Written       = "@written"          // the version or level of a row written ahead of that
 )
 
 // HasRowKeys reports whether the keys of the companion are those of the rows of its map.

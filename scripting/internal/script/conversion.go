@@ -11,16 +11,23 @@ import (
 )
 
 // Conversion is the state of the conversion of a map. It is the one value of the companion
-// Converting: an array of these fields, with the elements of Earlier at its end.
+// Converting: an array of Next, Failure and Failed, and then Lacks or the elements of Earlier.
 type Conversion struct {
 	Next string // rows with smaller keys are converted
 
 	Failure string // why the row Next cannot be converted; empty: conversion continues
 	Failed  string // RowSum of that row; conversion resumes when it changes
 
+	Lacks int // see Script.Level; zero in the versions before lua.Rules.Migrations
+
 	// Earlier holds Next for each earlier version whose conversion of the map was unfinished, oldest
 	// first. A rollback to such a version continues its conversion.
 	Earlier []string
+}
+
+// At returns the conversion with another cursor, and without a failure.
+func (c Conversion) At(next string) Conversion {
+	return Conversion{Next: next, Lacks: c.Lacks, Earlier: c.Earlier}
 }
 
 // RowSum returns a hash of a stored value.
@@ -31,9 +38,12 @@ func RowSum(val string) string {
 
 // Encode returns the stored form of c.
 func (c Conversion) Encode() []byte {
-	b := value.AppendArray(nil, 3+len(c.Earlier))
+	b := value.AppendArray(nil, 3+len(c.Earlier)+min(c.Lacks, 1))
 	for _, s := range append([]string{c.Next, c.Failure, c.Failed}, c.Earlier...) {
 		b = value.AppendString(b, s)
+	}
+	if c.Lacks > 0 {
+		b = value.AppendNumber(b, float64(c.Lacks))
 	}
 	return b
 }
@@ -49,9 +59,12 @@ func (s *Script) ConversionIn(v *state.View, at int) (c Conversion, ok bool) {
 	fields := make([]string, max(n, 3))
 	for i := range fields {
 		t, _ := r.Next() // what is stored has been checked
-		fields[i] = Text(t.Bytes)
+		fields[i], c.Lacks = Text(t.Bytes), int(t.Number)
 	}
-	return Conversion{fields[0], fields[1], fields[2], fields[3:]}, true
+	if c.Next, c.Failure, c.Failed = fields[0], fields[1], fields[2]; c.Lacks == 0 {
+		c.Earlier = fields[3:]
+	}
+	return c, true
 }
 
 // NextToConvert returns Conversion.Next of a map that Converts, unless its conversion has ended.
@@ -68,7 +81,7 @@ func (s *Script) NextToConvert(v *state.View, number int) (key string, ok bool) 
 }
 
 // IsWritten reports whether this version of the script, or a later one, has written a row that the
-// conversion has not reached. Such a row is not converted.
+// conversion has not reached. Such a row is not converted. It is for scripts with Convert.
 func (s *Script) IsWritten(v *state.View, number int, key string) bool {
 	at, ok := s.Companion(number, Written)
 	if !ok {

@@ -17,7 +17,7 @@ type Migration struct {
 	IsOneWay  bool     // rollback = false: it has neither rollback nor revert
 	Migrates  bool     // it has migrate
 	Converts  []int    // the maps for which it has convert, in ascending order
-	Discards  []string // COLLECTION, COLLECTION.FIELD or COLLECTION@expires
+	Discards  []string // see the type Discards
 
 	Collections []string          // those that its functions use, in ascending order
 	Uses        map[string]string // a hash of each local and global that they use, by its name

@@ -47,8 +47,11 @@ type Script struct {
 	Stores, StoresAll map[string]*Store    // commands that only set items
 
 	Migrations []Migration // with lua.Rules.Migrations
+	Migrator   Migrator    // runs them
+	Unapplied  int         // the last so many are yet to come for the running function
 
-	// Convert returns the new form of a row of a map that Converts. It has the limits of a call.
+	// Convert is the field convert of the versions before lua.Rules.Migrations. It returns the new
+	// form of a row of a map that Converts, and has the limits of a call.
 	Convert func(number int, row state.Pair) (val string, _ *core.Failure)
 
 	// Restore writes or deletes a row within a command, as the script's own call would. It has the

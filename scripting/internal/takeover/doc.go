@@ -1,21 +1,25 @@
 // Package takeover owns the rules by which one script replaces another: in a push, a rollback or an
 // upgrade of the language, and in their plans and trials. It keeps no state between calls, and
 // works on the state that it is given, which may be a copy. It begins conversions, and says which
-// builds a script needs; package upkeep runs both in steps. TakeState sorts at once what the builds
-// have left. The commands @push and @rollback are in scripting/lifecycle.go, and
-// scripting/reserved.go passes their plans directly to this package.
+// builds a script needs; package upkeep runs both in steps. The commands are in
+// scripting/lifecycle.go.
 //
 // This code decides replicated results, including the reports of plans. Old logs must replay
 // unchanged. Package views calls it too, so that a query predicts what the command does.
 //
-//	replace.go      TakeState, which arranges the rows for the next script; read this first
+//	change.go       Change, a push or a rollback; read this first
+//	lists.go        comparing the two lists of migrations
+//	migrations.go   calling migrate and rollback
+//	conversions.go  convert and revert, and changes during a conversion
+//	changes.go      the rows that a function has written
+//	losses.go       refusing what a function and its reverse do not restore
+//	dropped.go      collections that the next script lacks
+//	replace.go      arranging the collections for the next script
 //	refusals.go     why a script cannot take the rows of another
-//	migrate.go      calling the functions migrate, rollback and invariant
+//	types.go        the checks of row types and of the invariant
+//	plan.go         a change that is rolled back
+//	trial.go        trying convert and the row types without storing a row
 //	builds.go       Build, the record of an index that is sorted before a push
-//	conversions.go  the cursors with which conversions begin
 //	progress.go     the report on builds and conversions
-//	plan.go         Trial, a replacement that is rolled back, and Plan, the command that runs one
-//	rollback.go     the plan of a rollback, and whether a rollback leaves the data migrated
-//	rowtrial.go     RowTrial, which tries convert and the row types without storing a row
-//	writes.go       counting the writes of migrate
+//	old_*.go        the rules of release 0.9, for its entries
 package takeover

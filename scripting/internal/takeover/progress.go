@@ -4,33 +4,26 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
+	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
 
 // ProgressOf returns the builds and conversions of a state. failure describes one that has stopped.
-func ProgressOf(v *state.View, failure func(script.Conversion) string) map[string]any {
-	answer := map[string]any{"builds": []any{}, "conversions": []any{}}
-	AddProgress(answer, v, failure)
-	return answer
-}
-
-// AddProgress is ProgressOf for an answer that has other fields. It adds no empty lists.
-func AddProgress(answer map[string]any, v *state.View, failure func(script.Conversion) string) {
+func ProgressOf(v *state.View, failure func(script.Conversion) string) (p deploy.Progress) {
 	names := v.Names()
-	placed := func(collection, next string, about map[string]any) any {
+	workOn := func(collection, next string) deploy.Work {
 		number := slices.Index(names, collection)
-		about["collection"], about["rows"] = collection, v.Len(number)
-		about["done"], _ = v.Place(state.Order{Number: number}, next)
-		return about
+		done, _ := v.Place(state.Order{Number: number}, next)
+		return deploy.Work{Collection: collection, Rows: int64(v.Len(number)), Done: int64(done)}
 	}
-	var building, converting []any
 	builds, _ := BuildsIn(v) // Restore has checked them
 	for _, b := range builds {
-		building = append(building, placed(b.collection, b.next, map[string]any{
-			"order": b.name, "target": b.target, "complete": b.IsComplete(),
-		}))
-		answer["builds"] = building
+		p.Builds = append(p.Builds, deploy.Build{
+			Work: workOn(b.collection, b.next), Order: b.name, Target: b.target, IsComplete: b.IsComplete(),
+		})
 	}
 	for at, name := range names {
 		name, ok := strings.CutSuffix(name, script.Converting)
@@ -38,12 +31,21 @@ func AddProgress(answer map[string]any, v *state.View, failure func(script.Conve
 			continue
 		}
 		if c, ok := script.New().ConversionIn(v, at); ok {
-			about := map[string]any{}
+			one := deploy.Conversion{Work: workOn(name, c.Next)}
 			if IsStopped(v, slices.Index(names, name), c) {
-				about["key"], about["failure"] = script.ShownKey(c.Next), failure(c)
+				one.Key, one.Failure = script.ShownKey(c.Next), failure(c)
 			}
-			converting = append(converting, placed(name, c.Next, about))
-			answer["conversions"] = converting
+			p.Conversions = append(p.Conversions, one)
 		}
 	}
+	return p
+}
+
+// ReplyWithProgress answers with ProgressOf, and both lists also if they are empty.
+func ReplyWithProgress(v *state.View, failure func(script.Conversion) string) core.Result {
+	p := ProgressOf(v, failure)
+	return requests.ReplyWith(map[string]any{
+		"builds":      append([]deploy.Build{}, p.Builds...),
+		"conversions": append([]deploy.Conversion{}, p.Conversions...),
+	})
 }

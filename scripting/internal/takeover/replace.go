@@ -6,7 +6,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/current"
-	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -14,30 +13,12 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 )
 
-// TakeState arranges a space for the collections of s, which replaces the script other. Collections
-// keep their rows, and migrate changes them if s is the newer version. After a failure the caller
-// rolls back. Otherwise it either commits, or calls undo and rolls back.
-func TakeState(
-	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, fx *effects.Store,
-	seed []byte, bound current.MigrationBound,
-) (undo func(), _ *core.Failure) {
-	undo, failure := arrangeState(s, e, other, space, seed, bound)
-	if failure != nil || !Migrates(s, other) {
-		return undo, failure
-	}
-	if failure := migrate(s, e, space, fx, other.Version, bound); failure != nil {
-		undo()
-		return nil, failure
-	}
-	return undo, nil
-}
-
-// arrangeState is TakeState without migrate.
-func arrangeState(
-	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, seed []byte,
-	bound current.MigrationBound,
-) (undo func(), _ *core.Failure) {
-	had := space.Names()
+// arrange numbers and sorts the collections of a space for s, which replaces the script other.
+// Collections keep their rows. had names those that the machine has had.
+func arrange(
+	s, other *script.Script, space *state.Space, bound current.MigrationBound,
+) (had []string, undo func(), _ *core.Failure) {
+	had = space.Names()
 	s.Succeed(other, false)
 	if s.IsFirst {
 		forgetValues(other, space)
@@ -45,51 +26,35 @@ func arrangeState(
 	}
 	for _, c := range s.Collections {
 		if i := other.Number(c.Name); i >= 0 && other.Collections[i].Single != c.Single {
-			return nil, script.Failed(installed.Refused, otherKind(c.Name)).Failure
+			return nil, nil, script.Failed(installed.Refused, otherKind(c.Name)).Failure
 		}
 	}
 	if why := misreadsHidden(s, other, space); why != "" {
-		return nil, script.Failed(installed.Refused, why).Failure
+		return nil, nil, script.Failed(installed.Refused, why).Failure
 	}
 	if why := orphans(s, other, space); why != "" {
-		return nil, script.Failed(installed.Refused, why).Failure
+		return nil, nil, script.Failed(installed.Refused, why).Failure
 	}
 	if why := unconverted(s, other, space); why != "" {
-		return nil, script.Failed(installed.Refused, why).Failure
+		return nil, nil, script.Failed(installed.Refused, why).Failure
 	}
 	if _, err := stored.UnknownZone(s, stored.ZoneRulesIn(space.Live())); err != nil {
-		return nil, script.Failed(installed.Refused, err.Error()).Failure
+		return nil, nil, script.Failed(installed.Refused, err.Error()).Failure
 	}
 	if failure := judgeOrders(s, other, space.Live(), bound.Room()); failure != nil {
-		return nil, failure
+		return nil, nil, failure
 	}
 	forgetCompanions(s, space)
 	ForgetBuilds(space)
 	unarrange, err := space.Arrange(s.Names())
 	if err != nil {
-		return nil, script.Failed(installed.Refused, err.Error()).Failure
+		return nil, nil, script.Failed(installed.Refused, err.Error()).Failure
 	}
 	unsort := space.Reorder(s.Orders())
-	undo = func() {
+	return had, func() {
 		unsort()
 		unarrange()
-	}
-	if failure := indexFault(s, space); failure != nil {
-		undo()
-		return nil, failure
-	}
-	for i, c := range s.Collections {
-		if !slices.Contains(had, c.Name) {
-			space.Set(i, s.Single, c.Initial)
-		}
-	}
-	beginConversions(s, other, space)
-	BeginOutbox(s, space, e.Index)
-	if failure := beginRandom(s, space, seed); failure != nil {
-		undo()
-		return nil, failure
-	}
-	return undo, nil
+	}, nil
 }
 
 // forgetCompanions empties the companions that s no longer declares, because they would not follow
@@ -155,4 +120,20 @@ func WithRandomKey(all []string) []string {
 		at = len(all)
 	}
 	return slices.Insert(all, at, script.RandomName)
+}
+
+// LoadTarget loads a new version of the running script, an earlier one, or without a text the
+// previous one. argument is a version of the language, or Earlier.Mark.
+func LoadTarget(
+	running *installed.Script, src requests.Source, argument uint32, k *installed.Links,
+	isUnused func() bool,
+) (*installed.Script, *script.Script, *core.Failure) {
+	if language, ok := requests.EarlierLanguage(argument); ok {
+		return running.LoadEarlier(src.Text, language, k, running.Version)
+	}
+	if !installed.KnowsLanguage(argument) {
+		err := installed.LanguageError(argument)
+		return nil, nil, script.Failed(installed.Refused, err.Error()).Failure
+	}
+	return running.LoadTarget(src.Name, src.Text, argument, k, isUnused)
 }

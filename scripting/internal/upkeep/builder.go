@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -52,7 +53,8 @@ func (b *Builder) FindWork() {
 
 // Prepare executes @prepare. Builds that exist already keep their cursors.
 func (b *Builder) Prepare(running *installed.Script, a *requests.Arguments) core.Result {
-	src, from, language := a.File(), a.Hash(), requests.ReadPreparedLanguage(a)
+	src, from := a.File(), a.Hash()
+	language := cmp.Or(requests.ReadPreparedLanguage(a), installed.OldestLanguage)
 	failure := a.End()
 	if failure == nil {
 		failure = running.CheckRunning(from)
@@ -60,7 +62,7 @@ func (b *Builder) Prepare(running *installed.Script, a *requests.Arguments) core
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
-	next, s, failure := running.LoadTarget(src.Name, src.Text, language, a.Links(), b.IsUnused)
+	next, s, failure := takeover.LoadTarget(running, src, language, a.Links(), b.IsUnused)
 	if failure != nil {
 		return core.Result{Failure: failure}
 	}
@@ -68,7 +70,7 @@ func (b *Builder) Prepare(running *installed.Script, a *requests.Arguments) core
 	if err := b.setBuilds(builds); err != nil {
 		return script.Failed(installed.Refused, err.Error())
 	}
-	return requests.Reply(takeover.ProgressOf(b.Live, storedFailure)) // sessions record this result
+	return takeover.ReplyWithProgress(b.Live, storedFailure) // sessions record this result
 }
 
 // Cancel executes @cancel.

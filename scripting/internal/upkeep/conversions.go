@@ -11,7 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// When a script with a function in convert takes over, a companion of that map gets a cursor; see
+// When a push leaves the conversion of a map to the steps, a companion of it gets a cursor; see
 // script.Conversion. Each @fire rewrites the next rows and moves the cursor, and the interpreter
 // converts the rows from the cursor on whenever the script reads them. From version 8 of the
 // language on, both leave the rows that the script itself has written; see script.Written.
@@ -22,7 +22,7 @@ const stepSteps = 250_000
 
 // conversions calls f for each conversion that has not ended, until it returns false.
 func (b *Builder) conversions(f func(script.Companion, script.Conversion) bool) {
-	if b.Writer.Convert == nil {
+	if b.Writer.Convert == nil && b.Writer.Migrations == nil {
 		return
 	}
 	for _, c := range b.Writer.Companions {
@@ -66,8 +66,7 @@ func (b *Builder) StepConversion(e *core.Entry) bool {
 func (b *Builder) ResumeConversions() {
 	for c, now := range b.conversions {
 		if now.Failure != "" {
-			b.Space.Set(c.At, b.Writer.Single,
-				script.Conversion{Next: now.Next, Earlier: now.Earlier}.Encode())
+			b.Space.Set(c.At, b.Writer.Single, now.At(now.Next).Encode())
 		}
 	}
 	b.Space.Commit()
@@ -77,7 +76,7 @@ func (b *Builder) ResumeConversions() {
 // memory bound is a share of the room, so the step keeps as many rows as fit it together, and stops
 // the conversion only if none do.
 func (b *Builder) convertRows(number int, was script.Conversion) script.Conversion {
-	s, now := b.Writer, script.Conversion{Earlier: was.Earlier}
+	s, now := b.Writer, was.At("")
 	s.Entry, s.Space, s.View = nil, nil, b.Live
 	b.page, now.Next = takeover.RowsOfStep(b.page[:0], b.Live, number, was.Next)
 	least, before := min(b.MemoryRoom(), 0), b.Size()
@@ -91,7 +90,7 @@ func (b *Builder) convertRows(number int, was script.Conversion) script.Conversi
 			now.Next = p.Key
 			break
 		}
-		if s.IsWritten(b.Live, number, p.Key) {
+		if s.IsCurrent(b.Live, number, p.Key) {
 			continue
 		}
 		val, used, failure := convertToStore(s, number, p)
@@ -114,7 +113,7 @@ func (b *Builder) convertRows(number int, was script.Conversion) script.Conversi
 	b.Space.Rollback(mark)
 	b.conversionRoom.note(number, b.Size()-before)
 	next := b.page[fitting]
-	now = script.Conversion{Next: next.Key, Earlier: was.Earlier}
+	now = was.At(next.Key)
 	if fitting == 0 {
 		now.Failure, now.Failed = reserved.StoredLackOfMemory, script.RowSum(next.Val)
 		b.conversionRoom.note(number, byFirstRow)
@@ -128,7 +127,7 @@ func (b *Builder) convertRows(number int, was script.Conversion) script.Conversi
 func convertToStore(
 	s *script.Script, number int, p state.Pair,
 ) (val string, steps int64, _ *core.Failure) {
-	val, failure := s.Convert(number, p)
+	val, failure := s.Current(s.View, number, p)
 	c, steps := &s.Collections[number], s.Used().Steps
 	if failure != nil || !c.IsChecked || val == p.Val {
 		return val, steps, failure

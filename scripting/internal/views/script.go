@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 	"github.com/tidelock-raft/tidelock/scripting/internal/bundle"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
@@ -28,19 +29,18 @@ func (v *View) Script(a *requests.Arguments) core.Result {
 	case !v.installed.Exists():
 		return script.NotInstalled()
 	}
-	answer := describeLibraries(v.installed.Summary(), v.installed.Links.List())
-	answer["language"], answer["source"] = v.installed.Language, v.installed.Text
-	past := []any{}
-	for _, e := range v.installed.Previous {
-		sum := sha256.Sum256(e.Text)
-		past = append(past, describeLibraries(map[string]any{
-			"version": e.Version, "hash": hex.EncodeToString(sum[:]), "index": uint64(e.Index),
-			"language": e.Language,
-		}, e.Libraries))
+	if err := v.acquire(); err != nil {
+		return script.Failed(script.Error, err.Error())
 	}
-	answer["history"] = past
-	takeover.AddProgress(answer, v.v, shownFailure)
-	return requests.Reply(answer)
+	i := v.installed
+	answer := deploy.Running{
+		Kept: describeKept(i.AsPast()), Name: i.Name, Source: string(i.Text), History: []deploy.Kept{},
+		Migrations: v.s.DescribeMigrations(), Progress: takeover.ProgressOf(v.v, shownFailure),
+	}
+	for _, e := range i.Previous {
+		answer.History = append(answer.History, describeKept(e))
+	}
+	return requests.ReplyWith(answer)
 }
 
 // keptSource answers the query of scripting.EncodeKeptSource.
@@ -55,16 +55,15 @@ func (v *View) keptSource(a *requests.Arguments) core.Result {
 	return requests.Reply(map[string]any{"source": text})
 }
 
-// describeLibraries adds a list of libraries, unless it is empty, to an answer of @script.
-func describeLibraries(answer map[string]any, list []core.LibraryStatus) map[string]any {
-	var all []any
-	for _, l := range list {
-		all = append(all, map[string]any{"name": l.Name, "version": l.Version, "hash": l.Hash})
+func describeKept(e installed.Past) deploy.Kept {
+	sum := sha256.Sum256(e.Text)
+	kept := deploy.Kept{
+		Version: e.Version, Hash: hex.EncodeToString(sum[:]), Index: uint64(e.Index), Language: e.Language,
 	}
-	if all != nil {
-		answer["libraries"] = all
+	for _, l := range e.Libraries {
+		kept.Libraries = append(kept.Libraries, deploy.Library{Name: l.Name, Version: l.Version, Hash: l.Hash})
 	}
-	return answer
+	return kept
 }
 
 // Progress answers @progress.
@@ -72,7 +71,7 @@ func (v *View) Progress(a *requests.Arguments) core.Result {
 	if failure := a.End(); failure != nil {
 		return core.Result{Failure: failure}
 	}
-	return requests.Reply(takeover.ProgressOf(v.v, shownFailure))
+	return takeover.ReplyWithProgress(v.v, shownFailure)
 }
 
 // shownFailure returns the failure of a conversion for the answer to a query.

@@ -28,6 +28,7 @@ type Config struct {
 	Rows    *state.View
 	Effects *state.View // events and timers; nil: none
 	HadRows bool        // the machine has had rows after some entry
+	Level   core.FeatureLevel
 
 	Recent      *watch.Recent // the newest changes of keys
 	Subscribers *watch.Subscribers
@@ -50,6 +51,7 @@ type View struct {
 	wall        func() int64 // may be nil
 	batches     requests.BatchRun
 	hadRows     bool
+	level       core.FeatureLevel
 	isFrozen    bool // it runs beside Apply; see script.Script.MayRefuse
 
 	s       *script.Script // nil: none was needed yet
@@ -67,6 +69,7 @@ func NewFrozen(c Config) *View {
 	return &View{
 		find: c.Find, installed: c.Script, last: c.Last, v: c.Rows, effects: c.Effects,
 		recent: c.Recent, subscribers: c.Subscribers, wall: c.Wall, hadRows: c.HadRows, isFrozen: true,
+		level: c.Level,
 	}
 }
 

@@ -170,13 +170,9 @@ const (
 	Upgrade  = "@upgrade"  // command: language, hash of the running script
 	Prepare  = "@prepare"  // command: file, text, hash of the running script; no text: a rollback
 	Script   = "@script"   // query: nothing, or the hash of a script whose source it has kept
-	Rehearse = "@rehearse" // query: file, text, language
+	Rehearse = "@rehearse" // a query of release 0.1, which no machine answers
 
-	// Losses is the query @losses(file, text, language); no text stands for a rollback. It answers
-	// {warnings}: a sentence for each thing that this change of the script would lose or hold up.
-	// If there are any, notes has the warnings that came with release 0.5. After a rollback that has
-	// left the data migrated, the query runs migrate twice on a copy of the state. If it has a
-	// note although the second run changes nothing, repeatable is true.
+	// Losses is the query of scripting.Change.Warnings. It answers deploy.Warnings.
 	Losses = "@losses"
 )
 
@@ -189,7 +185,7 @@ const Accept = "@accept"
 const Seed = "@seed"
 
 // SeedAt returns the position, from 1, of the argument of a command that is a seed, or zero. It is
-// the last argument, and a secret.
+// a secret.
 func SeedAt(name string) int {
 	switch name {
 	case Seed:

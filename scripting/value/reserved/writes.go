@@ -5,13 +5,7 @@ import (
 	"slices"
 )
 
-// Invariant is the query @invariant(file, text, language), since release 0.8. It pushes a new
-// version to a copy of the state, and checks whether convert breaks an invariant that holds, or the
-// invariant fails after migrate has written. With the arguments of the plan of a rollback, less the
-// hash and the mark of a plan, it checks whether that rollback breaks an invariant that holds.
-//
-// It answers {verdict, why, outcome}. The verdict is one of the following, or missing if nothing
-// speaks against the change. If the invariant has ended, outcome is "holds" or begins with "fails".
+// Invariant is the query of scripting.Change.Invariant. It answers deploy.Verdict.
 const Invariant = "@invariant"
 
 // InvariantHolds is the outcome of an invariant that holds.
@@ -31,7 +25,7 @@ type Writes []CollectionWrites
 
 // CollectionWrites is what one function does to the rows of a collection.
 type CollectionWrites struct {
-	By         string `json:"by"` // convert or migrate; migrate gets the converted rows
+	By         string `json:"by"` // convert, migrate, rollback or revert
 	Collection string `json:"collection"`
 
 	Rows    int64 `json:"rows"` // that were compared

@@ -150,7 +150,7 @@ func (n *nemesis) push() bool {
 func (n *nemesis) tryPush(next scripting.Source) error {
 	ctx, cancel := context.WithTimeout(context.Background(), adminTime)
 	defer cancel()
-	data, err := scripting.EncodeRehearse(next)
+	data, err := scripting.EncodeTrial(next, scripting.OldestLanguage, "")
 	if err != nil {
 		return err
 	}

@@ -2,8 +2,6 @@ package takeover
 
 import (
 	"encoding/json"
-	"math"
-	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/rowdiff"
@@ -12,17 +10,14 @@ import (
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
+// This file only replays the entries of release 0.9 and earlier, and serves a cluster that has not
+// run cluster upgrade. Its results must never change. change.go has the present rules.
+
 // These decide the result of a plan, so they are part of the language, as is package rowdiff.
 const (
 	writesLanguage = 12     // the first version whose plans report the writes of migrate
 	planRows       = 50_000 // that a plan compares, in each collection
 )
-
-// MigrationWrites counts all writes of the migrate of s, which has run and is not committed.
-func MigrationWrites(s *script.Script, space *state.Space) names.Writes {
-	m := migrateCount{s: s, space: space, maxRows: math.MaxInt, maxSteps: math.MaxInt64}
-	return m.writes()
-}
 
 // migrateCount counts the writes of migrate, which are in the journal of a space.
 type migrateCount struct {
@@ -123,24 +118,6 @@ func (m *migrateCount) count(number int, was state.Pair) bool {
 	}
 	c.Row(was.Val, now)
 	return true
-}
-
-// deletedOwners returns the number in v of the companion with the deleted owners of a map of s,
-// whose inner rows remain for a while. It returns -1 if there is none.
-func deletedOwners(s *script.Script, v *state.View, number int) int {
-	of := s.Collections[number].Of
-	if of == 0 {
-		return -1
-	}
-	return slices.Index(v.Names(), s.Collections[of-1].Name+script.DeletedRows)
-}
-
-// isOwnerDeleted reports whether a row is within one of deletedOwners.
-func isOwnerDeleted(v *state.View, deleted int, key string) (is bool) {
-	if deleted >= 0 && state.IsWithin(key) {
-		_, is = v.Get(deleted, state.StringKey(nil, script.RowPrefix(key)))
-	}
-	return is
 }
 
 // listWrites returns writes for an answer, which has the form of their JSON.

@@ -1,10 +1,7 @@
 package takeover
 
 import (
-	"cmp"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/current"
@@ -14,17 +11,59 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
-	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
+
+// This file only replays the entries of release 0.9 and earlier, and serves a cluster that has not
+// run cluster upgrade. Its results must never change. change.go has the present rules.
+
+// TakeState arranges a space for the collections of s, which replaces the script other. Collections
+// keep their rows, and migrate changes them if s is the newer version. After a failure the caller
+// rolls back. Otherwise it either commits, or calls undo and rolls back.
+func TakeState(
+	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, fx *effects.Store,
+	seed []byte, bound current.MigrationBound,
+) (undo func(), _ *core.Failure) {
+	undo, failure := arrangeState(s, e, other, space, seed, bound)
+	if failure != nil || !Migrates(s, other) {
+		return undo, failure
+	}
+	if failure := migrate(s, e, space, fx, other.Version, bound); failure != nil {
+		undo()
+		return nil, failure
+	}
+	return undo, nil
+}
+
+// arrangeState is TakeState without migrate.
+func arrangeState(
+	s *script.Script, e *core.Entry, other *script.Script, space *state.Space, seed []byte,
+	bound current.MigrationBound,
+) (undo func(), _ *core.Failure) {
+	had, undo, failure := arrange(s, other, space, bound)
+	if failure != nil {
+		return nil, failure
+	}
+	if failure := indexFault(s, space); failure != nil {
+		undo()
+		return nil, failure
+	}
+	for i, c := range s.Collections {
+		if !slices.Contains(had, c.Name) {
+			space.Set(i, s.Single, c.Initial)
+		}
+	}
+	beginConversions(s, other, space)
+	BeginOutbox(s, space, e.Index)
+	if failure := beginRandom(s, space, seed); failure != nil {
+		undo()
+		return nil, failure
+	}
+	return undo, nil
+}
 
 // Migrates reports whether migrate runs when s replaces the script other.
 func Migrates(s, other *script.Script) bool {
 	return s.Has(script.Migrate) && !s.IsFirst && other.Version != 0 && other.Version < s.Version
-}
-
-// GuardsMigrate reports whether the invariant must hold if migrate writes when s replaces other.
-func GuardsMigrate(s, other *script.Script) bool {
-	return s.Rules.ChecksInvariant && s.Has(script.Invariant) && Migrates(s, other)
 }
 
 // FailsAfterMigrate begins the message of a refusal. Entries return it, so it must never change.
@@ -55,43 +94,6 @@ func migrate(
 // Row identifies a row of a space.
 type Row struct{ collection, key string }
 
-// Overwritten examines the migrate that ChangeCopy has run, before the commit. lost describes a
-// field that it has changed or removed, or rows that it has deleted; it is empty if there are none.
-//
-// If it has changed a scalar, disturbed has other values for the scalars that it has written, and
-// for the Misses of the space. A changed scalar is to be deleted, and the others get a number.
-func (t *Trial) Overwritten(space *state.Space) (lost string, disturbed map[Row][]byte) {
-	for _, w := range MigrationWrites(t.s, space) {
-		if w.Deleted > 0 {
-			return "deletes rows of " + describeCollection(w.Collection), nil
-		}
-		for _, f := range append(w.Fields, w.Others) {
-			if f.Changed+f.Removed > 0 {
-				return "overwrites " + cmp.Or(f.Field, "fields") + " in " +
-					describeCollection(w.Collection), nil
-			}
-		}
-	}
-	disturbed, hasChanged := map[Row][]byte{}, false
-	for _, w := range space.Misses() {
-		disturbed[Row{w.Collection, w.Key}] = value.AppendNumber(nil, 1)
-	}
-	for _, w := range writesSince(space, space.Writes, t.s.MigrationMark) {
-		switch r := (Row{w.Collection, strings.Clone(w.Key)}); {
-		case t.s.Number(w.Collection) < 0 || !IsScalar(w.Before):
-			delete(disturbed, r)
-		case w.now != w.Before:
-			disturbed[r], hasChanged = nil, true
-		default:
-			disturbed[r] = value.AppendNumber(nil, headOf(w.Before).Number+1)
-		}
-	}
-	maps.DeleteFunc(disturbed, func(r Row, _ []byte) bool {
-		return !hasChanged || t.s.Number(r.collection) < 0
-	})
-	return "", disturbed
-}
-
 // IsScalar reports whether a stored value is there, and is no table.
 func IsScalar(stored string) bool {
 	kind := headOf(stored).Kind
@@ -102,31 +104,6 @@ func headOf(stored string) value.Token {
 	r := value.NewReader(script.Raw(stored))
 	head, _ := r.Next() // what is stored has been checked
 	return head
-}
-
-// MigrateAgain sets some rows of a copy that ChangeCopy has changed, and runs migrate once more,
-// with the same time and randomness. It names something that is not as it was before the call, or
-// returns an empty string.
-func (t *Trial) MigrateAgain(
-	e *core.Entry, space *state.Space, fx *effects.Store, disturbed map[Row][]byte,
-) (changed string, f *core.Failure) {
-	t.s.ContinueDraws(t.old) // which has drawn nothing
-	mark, timers := space.Mark(), fx.TimerBytes()
-	for r, val := range disturbed {
-		space.Set(t.s.Number(r.collection), script.Raw(r.key), val)
-	}
-	if f := callWithVersion(t.s, e, space, fx, script.Migrate, t.old.Version).Failure; f != nil {
-		return "", f
-	}
-	switch changes := changesSince(space, space.Writes, mark); {
-	case len(changes) > 0:
-		return describeCollection(changes[0].Collection), nil
-	case fx.TimerBytes() != timers:
-		return "the timers", nil
-	case fx.MadeBytes() > 0:
-		return "the events", nil
-	}
-	return "", nil
 }
 
 // written is the first write to a row since a mark.
@@ -156,15 +133,6 @@ func changesSince(space *state.Space, writes journal, mark int) []written {
 	return slices.DeleteFunc(writesSince(space, writes, mark), isSame)
 }
 
-// describeCollection names a collection of a space in the terms of a script.
-func describeCollection(name string) string {
-	if name == script.OutboxName {
-		return "the outside calls"
-	}
-	declared, _, _ := strings.Cut(name, script.CompanionMark)
-	return "'" + declared + "'"
-}
-
 // CallWithin is callWithVersion, which fails if it exceeds a bound.
 func CallWithin(
 	bound current.MigrationBound, s *script.Script, e *core.Entry, space *state.Space,
@@ -192,27 +160,4 @@ func callWithVersion(
 		return script.Failed(r.Failure.Code, name+": "+r.Failure.Message)
 	}
 	return r
-}
-
-// InvariantOf is Machine.Invariant for any script and state.
-func InvariantOf(s *script.Script, v *state.View) *core.Failure {
-	if !s.Has(script.Invariant) {
-		return nil
-	}
-	r := s.CheckInvariant(v)
-	if r.Failure == nil && slices.Equal(r.Value, value.AppendBool(nil, false)) {
-		return script.Failed(script.Error, "the invariant returned false").Failure
-	}
-	return r.Failure
-}
-
-// OutcomeOf describes the result of InvariantOf for the answer to a plan or push.
-func OutcomeOf(f *core.Failure) string {
-	switch {
-	case f == nil:
-		return names.InvariantHolds
-	case f.Code == script.Limit:
-		return "is not checked: " + f.Message
-	}
-	return "fails: " + f.Message
 }

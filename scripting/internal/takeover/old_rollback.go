@@ -14,6 +14,9 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
+// This file only replays the entries of release 0.9 and earlier, and serves a cluster that has not
+// run cluster upgrade. Its results must never change. change.go has the present rules.
+
 // CallsRollback reports whether a rollback from s to earlier calls the function rollback.
 func CallsRollback(s, earlier *script.Script) bool {
 	return s.Has(script.Rollback) && s.Version != earlier.Version

@@ -12,6 +12,9 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
+// This file only replays the entries of release 0.9 and earlier, and serves a cluster that has not
+// run cluster upgrade. Its results must never change. change.go has the present rules.
+
 // A rollback may leave the data migrated, and the next migrate cannot tell that from its argument.
 // So the rollback records the version, and later pushes check it. It does not matter whether
 // migrate has run: a machine that was created with a version also has rows of its form.
@@ -100,12 +103,6 @@ func changesKept(mended, migrated, later map[Row]change) bool {
 		}
 	}
 	return false
-}
-
-// ChangesScalar reports whether the new form of a row changes or lacks a scalar of the stored form,
-// at any depth.
-func ChangesScalar(stored, converted string) bool {
-	return forms{stored, stored, converted, converted}.changesKeptField()
 }
 
 // change has two stored values of a row. An empty one stands for no row.

@@ -1,0 +1,41 @@
+package rowdiff
+
+import (
+	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+)
+
+// Rule says which differences between two forms of a row are no loss. It decides which migrations
+// are refused, so it is part of the language. A null is like a missing field, and all empty tables
+// are alike.
+type Rule struct {
+	Discards script.Discards
+	MayAdd   bool // new rows and fields
+}
+
+// Loss returns the first difference between two stored values that r does not allow, or nil. name
+// is that of their collection. An empty value stands for nil.
+func (r Rule) Loss(name, was, now string) *script.Difference {
+	if was == now || was == "" && r.MayAdd || r.Discards.Has(name) {
+		return nil
+	}
+	if !isTable(was) || !isTable(now) {
+		return &script.Difference{Name: name, Was: was, Now: now}
+	}
+	for a, b := openTable(script.Raw(was)), openTable(script.Raw(now)); a.val != nil || b.val != nil; {
+		key, x, y := nextPair(&a, &b)
+		if script.Text(x) == script.Text(y) {
+			continue
+		}
+		if d := r.Loss(string(appendKey([]byte(name), key)), script.Text(x), script.Text(y)); d != nil {
+			return d
+		}
+	}
+	return nil
+}
+
+func isTable(stored string) bool {
+	r := value.NewReader(script.Raw(stored))
+	head, _ := r.Next() // an empty one is nil
+	return head.Kind == value.Map || head.Kind == value.Array
+}
