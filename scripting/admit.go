@@ -77,3 +77,44 @@ func admitRoute(i *installed.Script, data []byte) *core.Failure {
 	}
 	return script.RoutesChanged()
 }
+
+// admitMigrations is the part of AdmitAt for a group without core.LevelLanguage13. Its machines
+// would migrate without a ledger, so neither the running nor the next script may have migrations.
+func admitMigrations(running *installed.Script, command []byte) *core.Failure {
+	name, a, _ := requests.OpenReserved(command)
+	var next Source
+	var language uint32
+	switch {
+	case !changesScript(name) && name != names.Prepare || !running.Exists():
+		return nil
+	case name == names.Push:
+		next, language = requests.ReadTarget(a)
+		if earlier, ok := requests.EarlierLanguage(language); ok {
+			language = earlier
+		} else {
+			language = max(language, running.Language)
+		}
+	case name == names.Rollback && len(running.Previous) > 0:
+		next.Text, language = running.Previous[0].Text, running.Previous[0].Language
+	}
+	if !migrates(running, running.Text, running.Language) && !migrates(running, next.Text, language) {
+		return nil
+	}
+	return script.Failed(Refused, "this cluster has no ledger of migrations yet, and the running or "+
+		"the next script has migrations, migrate, convert or rollback\n"+
+		"  run tidelock cluster upgrade when all nodes have this release").Failure
+}
+
+// migrates reports whether a script has migrations, or the fields that came before them.
+func migrates(running *installed.Script, text []byte, language uint32) bool {
+	for _, language := range []uint32{language, NewestLanguage} {
+		program, err := installed.Compile("", text, language, installed.LocalLinks(running.Open))
+		if err != nil {
+			continue
+		}
+		if s, err := program.Load(); err == nil {
+			return s.HasOldFields() || len(s.Migrations) > 0
+		}
+	}
+	return false // the machine refuses it
+}

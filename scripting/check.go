@@ -36,6 +36,7 @@ func CheckIn(src Source, language uint32) []Finding {
 		message := installed.LanguageError(language).Error()
 		return []Finding{{&ScriptError{File: src.Name, Message: message}, false}}
 	}
+	src = BuiltInFor(src, language)
 	var found []Finding
 	add := func(problems []*ScriptError) {
 		for _, problem := range problems {

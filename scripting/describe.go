@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -78,8 +79,8 @@ func (m *Machine) Parameters(name string) int {
 func (m *Machine) Describe() core.Description { return m.installed.Load().Description() }
 
 // Functions returns the paths of the script's entry points in the table that it returns, in this
-// order: commands.NAME, queries.NAME, internal.NAME, routes.PATTERN, convert.NAME, migrate and
-// rollback.
+// order: commands.NAME, queries.NAME, internal.NAME, routes.PATTERN, and migrations.NAME for those
+// that are not retired.
 func (m *Machine) Functions() (paths []string) {
 	s := m.state.Writer
 	add := func(field string, functions map[string]script.Signature) {
@@ -93,19 +94,16 @@ func (m *Machine) Functions() (paths []string) {
 	for _, pattern := range slices.Sorted(maps.Keys(s.Routes.ByPattern)) {
 		paths = append(paths, "routes."+pattern)
 	}
-	for _, c := range s.Collections {
-		if c.Converts {
-			paths = append(paths, "convert."+c.Name)
+	for _, one := range s.Migrations {
+		if !one.IsRetired {
+			paths = append(paths, "migrations."+one.Name)
 		}
-	}
-	if s.Has(script.Migrate) {
-		paths = append(paths, "migrate")
-	}
-	if s.Has(script.Rollback) {
-		paths = append(paths, "rollback")
 	}
 	return paths
 }
+
+// Migrations returns the list of the running script.
+func (m *Machine) Migrations() []deploy.Migration { return m.state.Writer.DescribeMigrations() }
 
 // Rewrite is a function by which a version changes the data of earlier ones. Its Name is migrate
 // or convert.MAP. Its methods Includes and Covers compare its text with that of another version.

@@ -30,7 +30,7 @@ func EncodeInstall(src Source) ([]byte, error) {
 // EncodeInstallIn is EncodeInstall for a script that is to run in this version of the language. All
 // nodes have to know it. If the script needs one, the command has a new Seed.
 func EncodeInstallIn(src Source, language uint32) ([]byte, error) {
-	return encodeInstalling(names.Install, src, language)
+	return encodeInstalling(names.Install, BuiltInFor(src, language), language)
 }
 
 // EncodePush makes the command that lets a script take over from the one with this hash. It keeps

@@ -105,6 +105,7 @@ var (
 // collections. Every refusal is a *ScriptError. All entries that it is given are carried out in
 // Config.Language, as only the log of a machine made by NewEmpty says which they are of.
 func New(src Source, c Config) (*Machine, error) {
+	src = BuiltInFor(src, c.Language)
 	m := withoutScript(src, c)
 	first, s, err := loadLocal(src, m.config.Language, m.config.Readers)
 	if err != nil {
@@ -139,8 +140,12 @@ func newEmpty(local Source, c Config, allowsAnyZone bool) (*Machine, error) {
 	m := withoutScript(local, c)
 	loaded, s, err := loadLocal(local, NewestLanguage, 1)
 	if err != nil {
-		var old error
-		if loaded, _, old = installed.Load(local.Name, local.Text, OldestLanguage, 1, nil); old != nil {
+		for _, language := range []uint32{NewestLanguage - 1, OldestLanguage} {
+			if loaded == nil {
+				loaded, _, _ = loadLocal(local, language, 1)
+			}
+		}
+		if loaded == nil {
 			return nil, bundle.Explain(local.Name, local.Text, err)
 		}
 	} else if err := checkLocalZones(local.Name, s); err != nil && !allowsAnyZone && !err.isOnHost() {

@@ -14,7 +14,7 @@ AwaitsRoom Close Collections Commands Compact Describe Digest Digests Discard Dr
 EventBytes Executing ExpectedGrowth Functions GrowingConversion HasPublicCommands HasRoutes
 Invariant IsFreeing IsLocal IsLocalOutdated IsLongQuery IsPublic IsStore IsVetting IsWorking
 LargeReplies
-LastExpiry LastTime Libraries Local LocalIn MemoryUse Meter Name NeedsCompaction NextDue
+LastExpiry LastTime Libraries Local LocalIn MemoryUse Meter Migrations Name NeedsCompaction NextDue
 NextExpiry NextTimer NextUnscheduled Observe OnDroppedCall OnEvents OnFailedTimer OnLostKeys
 OnOutbox OnOwnCall OnTimeout OnTimer Outbox Parameters PartsOf Place Previous Profile Queries
 Query QueryAs QueryWithClaims Ready Reclaim Recorder ReportCosts Restore Resume Rewrites RoomFor

@@ -16,9 +16,16 @@
 ---@field limits? {steps?:integer,bytes?:integer} what one call may use
 ---@field allow? fun(user:string?,command:string,...):any decides whether a command runs
 ---@field invariant? fun() raises an error if the state is wrong
----@field convert? table<string,fun(row:any,key:tidelock.Key):any> converts the rows of each named map
----@field migrate? fun(from:integer) runs when this version is pushed
----@field rollback? fun(to:integer) runs when this version is rolled back
+---@field migrations? (tidelock.Migration|string)[] change the data once each, in order; a string is the id of a retired one
+
+---@class tidelock.Migration
+---@field name string letters, digits, _ and -
+---@field convert? table<string,fun(row:any,key:tidelock.Key):any> returns the new form of a row of each named map
+---@field revert? table<string,fun(row:any,key:tidelock.Key):any> reverses `convert`
+---@field migrate? fun() runs after `convert`, like a command
+---@field rollback? fun()|false reverses `migrate`; `false` makes the migration one-way
+---@field discards? string[] what it may lose, such as `"carts"`, `"orders.fax"` or `"sessions@expires"`
+---@field since? integer the first version of the script whose data has had it, for data from before language 13
 
 -- # State
 --
@@ -551,7 +558,7 @@ function json.keep_nulls(value) end
 --- Returns `f`, which then sees every `null` as `json.null`, as in [older scripts](../CHANGELOG.md#jsonwith_nulls).
 --- New scripts use `json.keep_nulls`.
 ---@generic F: function
----@param f F a command, query, route or function of `internal` or `convert`
+---@param f F a command, query, route or function of `internal`, `convert` or `revert`
 ---@param options? { depth: integer }
 ---@return F
 function json.with_nulls(f, options) end

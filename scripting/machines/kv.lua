@@ -10,9 +10,9 @@ local since = state.value("since", 0)                -- the revision of keys fro
 local locks = state.map("locks", { expires = true }) -- from name to {owner, token}
 local tokens = state.value("tokens", 0)              -- the last one given out
 
--- From version 10 of the language on, values keep null in their objects. In the tables around the
--- values, which put_all and txn take, a field that is null is missing.
-local with_nulls = json.with_nulls or function(f) return f end
+-- Values keep null in their objects. In the tables around the values, which put_all and txn take, a
+-- field that is null is missing.
+local with_nulls = json.with_nulls
 
 local CONDITION = { key = true, revision = true, value = true, lock = true, token = true }
 local WRITE = { op = true, key = true, value = true, ttl_ms = true }
@@ -182,7 +182,11 @@ return {
   version = 5,
   limits = { steps = 5000000, bytes = 128 * 1024 * 1024 }, -- a write costs twice that of version 1
 
-  migrate = function(from) if from == 1 then since:set(ctx.index()) end end,
+  migrations = {
+    { name = "start", since = 1 },
+    { name = "revisions", since = 2, rollback = false, discards = { "since" },
+      migrate = function() if kv:len() > 0 then since:set(ctx.index()) end end },
+  },
 
   commands = {
     --- Sets a key, which then has no time to live.

@@ -117,10 +117,19 @@ func TestBoundThatMustShrinkLetsOnlyDeletionsPass(t *testing.T) {
 	}
 }
 
-// migrator returns a later version of builderOfTexts with a function migrate or rollback.
-func migrator(function, body string) Source {
-	return Source{Name: "texts.lua", Text: []byte(strings.Replace(builderOfTexts, "version = 1,",
-		"version = 2, "+function+" = function() "+body+" end,", 1))}
+// migrator returns a later version of builderOfTexts with a function migrate, which does nothing on
+// an empty machine.
+func migrator(language uint32, body string) Source {
+	field := "migrate = function() if rows:len() > 0 then " + body + " end end,"
+	if language > oldLanguage {
+		field = oneWay(field, "rows")
+	}
+	return laterBuilder(field)
+}
+
+func laterBuilder(field string) Source {
+	text := strings.Replace(builderOfTexts, "version = 1,", "version = 2, "+field, 1)
+	return Source{Name: "texts.lua", Text: []byte(text)}
 }
 
 func TestMigrationHasTheBoundOfItsEntry(t *testing.T) {
@@ -132,13 +141,13 @@ func TestMigrationHasTheBoundOfItsEntry(t *testing.T) {
 		ok := func(data []byte, err error) []byte { return must(t, data, err) }
 		running, _ := l.Running()
 		push := func(body string) []byte {
-			return ok(EncodePushIn(migrator("migrate", body), running.Hash, language))
+			return ok(EncodePushIn(migrator(language, body), running.Hash, language))
 		}
 		if _, isBoundable, _ := l.RoomFor(push("")); !isBoundable {
 			t.Error("a push gets no bound")
 		}
 		l.wantNoTrace(push("build(40)"), tooMuch)
-		l.wantNoTrace(ok(EncodePlan(migrator("migrate", "build(40)"), NewestLanguage)), tooMuch)
+		l.wantNoTrace(ok(EncodePlan(migrator(NewestLanguage, "build(40)"), NewestLanguage)), tooMuch)
 		l.wantNoTrace(push("rows:set(2, text(2))"), noRoom.Code)
 		l.wantNoTrace(push("timer.at(1e15, 'put', string.rep('x', 9000))"), noRoom.Code)
 		l.SetBound(-1, noRoom)
@@ -151,17 +160,16 @@ func TestMigrationHasTheBoundOfItsEntry(t *testing.T) {
 	}
 }
 
-func TestRollbackIsBoundedOnlyByTheMemory(t *testing.T) {
+func TestOldRollbackIsBoundedOnlyByTheMemory(t *testing.T) {
 	for body, want := range map[string]string{
 		"build(40)":            "memory-full: the call allocates",
 		"rows:set(1, text(1))": "{",
 		"for i = 1, 3 do rows:set(i, text(i)) end": "memory-full: the machine would grow",
 	} {
-		l := withMemory(t, NewestLanguage, 1_200_000, 1, 1)
+		l := withMemory(t, oldLanguage, 1_200_000, 1, 1)
 		l.SetBound(0, noRoom)
 		ok := func(data []byte, err error) []byte { return must(t, data, err) }
-		first, _ := l.Running()
-		l.want(ok(EncodePushIn(migrator("rollback", body), first.Hash, NewestLanguage)), "{")
+		l.want(pushOver(t, l.Machine, laterBuilder("rollback = function() "+body+" end,")), "{")
 		second, _ := l.Running()
 		l.want(ok(EncodeRollback(second.Hash)), want)
 		if l.Version() == 2 {
@@ -200,8 +208,9 @@ func TestMachineTellsThePeakOfEntriesThatLeaveNothing(t *testing.T) {
 	}
 	for body, isLarge := range map[string]bool{"": false, "build(40)": true} {
 		l := withBounds(t, Source{Name: "texts.lua", Text: []byte(builderOfTexts)}, NewestLanguage)
+		l.call("put", 1)
 		running, _ := l.Running()
-		push, err := EncodePushIn(migrator("migrate", body), running.Hash, NewestLanguage)
+		push, err := EncodePushIn(migrator(NewestLanguage, body), running.Hash, NewestLanguage)
 		l.want(must(t, push, err), "{")
 		if got := l.TakePeak(); got > 40*500_000 != isLarge || got > 50*500_000 {
 			t.Errorf("after the migration %q: got %d", body, got)
@@ -248,11 +257,12 @@ func TestNewIndexesHaveTheMemoryBound(t *testing.T) {
 	l.want(push, "{")
 }
 
+var padding = oneWay(converting(`row.pad = string.rep("x", 500) return row`))
+
 func TestConversionStopsAtTheMemoryBound(t *testing.T) {
 	l := withBounds(t, ledger(1, "", ""), NewestLanguage)
-	l.call("fill", 1, 3500)
-	l.do(pushOver(t, l.Machine, ledger(2, "",
-		`convert = { rows = function(row) row.pad = string.rep("x", 500) return row end }`)))
+	l.call("fill", 1, manyRows)
+	l.do(pushOver(t, l.Machine, ledger(2, "", padding)))
 	most := sizeOf(l) + 700_000
 	l.SetBound(math.MaxInt64, noRoom)
 	l.SetMemoryBound(most, 1<<30, 1<<20)
@@ -265,8 +275,7 @@ func TestConversionStopsAtTheMemoryBound(t *testing.T) {
 	}
 	l.wantAnswer("more memory; the conversion then continues by itself", progressQuery)
 	running, _ := l.Running()
-	prepare, err := EncodePrepare(ledger(3, "", "convert = { rows = function(r) return r end }"),
-		running.Hash)
+	prepare, err := EncodePrepare(ledger(3, "", padding), running.Hash)
 	const recorded = `"memory-full: a node has no memory for the converted rows. Delete rows, or ` +
 		`give the nodes more memory; machine set --max-size then continues the conversion"`
 	if got := l.do(must(t, prepare, err)); !strings.Contains(got, recorded) {
@@ -296,12 +305,11 @@ func TestIdleMachineFreesADroppedIndex(t *testing.T) {
 
 func TestConversionTakesTheRowsThatFitItsShare(t *testing.T) {
 	l := withBounds(t, ledger(1, "", ""), NewestLanguage)
-	l.call("fill", 1, 3500)
-	l.do(pushOver(t, l.Machine, ledger(2, "",
-		`convert = { rows = function(row) row.pad = string.rep("x", 500) return row end }`)))
+	l.call("fill", 1, manyRows)
+	l.do(pushOver(t, l.Machine, ledger(2, "", padding)))
 	l.SetBound(math.MaxInt64, noRoom)
 	began := sizeOf(l)
-	for i := 0; i < 100 && l.IsWorking(); i++ {
+	for i := 0; i < 300 && l.IsWorking(); i++ {
 		most := sizeOf(l) + 50_000 // a tenth of a whole step
 		l.SetMemoryBound(most, 1<<30, 1<<20)
 		l.step()
@@ -309,27 +317,27 @@ func TestConversionTakesTheRowsThatFitItsShare(t *testing.T) {
 			t.Fatalf("got the size %d, want at most %d", sizeOf(l), most)
 		}
 	}
-	if sizeOf(l) < began+3500*500 || l.StoppedConversions() != nil {
+	if sizeOf(l) < began+manyRows*500 || l.StoppedConversions() != nil {
 		t.Errorf("got the growth %d, stopped %v", sizeOf(l)-began, l.StoppedConversions())
 	}
 }
 
 func TestConversionThatShrinksMostRowsNeedsNoRoom(t *testing.T) {
 	l := withBounds(t, ledger(1, "", ""), NewestLanguage)
-	l.call("fill", 1, 3500)
-	l.do(pushOver(t, l.Machine, ledger(2, "",
-		`convert = { rows = function(row, key) row.pad = key % 10 == 1 and "" or ("x"):rep(100)
-		  return row end }`)))
+	l.call("fill", 1, manyRows)
+	first := oneWay(converting(`row.pad = key % 10 == 1 and "" or ("x"):rep(100) return row`))
+	l.do(pushOver(t, l.Machine, ledger(2, "", first)))
 	l.finish()
-	l.do(pushOver(t, l.Machine, ledger(3, "",
-		`convert = { rows = function(row) row.pad = "x" return row end }`))) // the first row grows
+	second := strings.TrimSuffix(first, "},") + `, { name = "n", rollback = false,
+		discards = { "rows.pad" }, ` + converting(`row.pad = "x" return row`) + " } }"
+	l.want(pushOver(t, l.Machine, ledger(3, "", second)), "{") // the first row grows
 	began := sizeOf(l)
 	l.SetBound(math.MaxInt64, noRoom)
 	for i := 0; i < 100 && l.IsWorking(); i++ {
 		l.SetMemoryBound(sizeOf(l), 1<<30, 1<<20)
 		l.step()
 	}
-	if sizeOf(l) > began-3000*99 || l.StoppedConversions() != nil {
+	if sizeOf(l) > began-9000*99 || l.StoppedConversions() != nil {
 		t.Errorf("got the growth %d, stopped %v", sizeOf(l)-began, l.StoppedConversions())
 	}
 }

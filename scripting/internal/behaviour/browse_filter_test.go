@@ -163,9 +163,10 @@ func TestFilterStopsBeforeItsDeadline(t *testing.T) {
 }
 
 func TestFilterTakesRowsAsPagesShowThemDuringAConversion(t *testing.T) {
-	l := convertingLedger(t, 2500)
+	l := convertingLedger(t)
+	l.step()
 	got := l.filterAll(`c=rows&limit=1000&where=[["c","set"]]`, func() {})
-	if want := l.stored("c"); len(got) != want || want == 2500 {
+	if want := l.stored("c"); len(got) != want || want == manyRows {
 		t.Errorf("got %d rows, want the %d that are converted, fewer than all", len(got), want)
 	}
 }

@@ -122,7 +122,7 @@ func TestRowsWithinRowsHaveTheirOwners(t *testing.T) {
 	l.do(encode(t, "redo", "zoe"))
 	next := source("", 2)
 	next.Text = append(next.Text[:len(next.Text)-1],
-		`, convert = { items = function(r) r.w = 1 return r end } }`...)
+		","+oneWay("convert = { items = function(r) r.w = 1 return r end }")+"}"...)
 	l.do(pushOver(t, l.Machine, next))
 	l.do(Fire())
 	got := shown1(t, l.Query(encode(t, names.Changes)))

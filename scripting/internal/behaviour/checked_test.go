@@ -198,9 +198,8 @@ func TestPushIsRefusedIfRowsDoNotFit(t *testing.T) {
 		`convert = { orders = function(o) return o end },`: refusal,
 	} {
 		l := withMisfits(t, 5)
-		src := shopAt(2, true, fields)
-		data, err := EncodePlan(src, 11)
-		l.wantNoTrace(must(t, data, err), want)
+		src := shopAt(2, true, oneWay(fields, "orders.stauts"))
+		l.wantNoTrace(planOf(t, src), want)
 		l.want(l.pushNewest(src), want)
 		l.finish()
 		if want == "{" {
@@ -233,7 +232,7 @@ func TestTrialCountsRowsThatDoNotFit(t *testing.T) {
 // TestRollbackAndReadsDoNotCheck ends with rows that do not fit in a checked map.
 func TestRollbackAndReadsDoNotCheck(t *testing.T) {
 	l := installedIn(t, shopAt(1, true, ""), 11)
-	l.want(l.pushNewest(shopAt(2, true,
+	l.want(pushOver(t, l.Machine, shopAt(2, true,
 		`rollback = function() orders:set("b", { item = "tea", stauts = "open" }) end,`)), "{")
 	l.want(rollbackOf(t, l.Machine), "{")
 	l.expect(`["get","b"]`, badOrder, `["pay","b"]`, "error: shop.lua:24: "+badKey,
@@ -244,14 +243,14 @@ func TestRollbackAndReadsDoNotCheck(t *testing.T) {
 func TestConversionStopsAtARowThatDoesNotFit(t *testing.T) {
 	l := withMisfits(t, 2)
 	l.expect(`["put","z",`+badOrder+`]`, "null")
-	l.want(l.pushNewest(shopAt(2, true, `convert = { orders = function(o, k)
+	l.want(pushOver(t, l.Machine, shopAt(2, true, `convert = { orders = function(o, k)
 		for _ = 1, 400000 do end
 		o.placed = 1
 		if k ~= "z" then `+mendRow+` end
 		return o end },`)), "{")
 	l.finish()
 	data, err := EncodeProgress()
-	const want = `the row that convert.orders returns must have the key \"status\"`
+	const want = `the row that convert.orders returns must not have the key \"stauts\"`
 	if got := shown1(t, l.Query(must(t, data, err))); !strings.Contains(got, want) {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -44,12 +44,12 @@ func TestConversionCostsItsReadersNothing(t *testing.T) {
 }
 
 func TestConversionsOfOneCallHaveALimit(t *testing.T) {
-	l := installedIn(t, laboured(1, 0), NewestLanguage)
+	l := installedIn(t, laboured(1, 0), oldLanguage)
 	l.call("fill", 500)
 	l.call("spoil")
-	l.want(l.pushNewest(laboured(2, 30_000)), "{")
+	l.want(pushOver(t, l.Machine, laboured(2, 30_000)), "{")
 	l.wantAnswer("converting the rows that this call reads took more than 5000000 steps", "spin")
-	l.want(l.pushNewest(laboured(3, 1_000_000)), "{")
+	l.want(pushOver(t, l.Machine, laboured(3, 1_000_000)), "{")
 	if got := l.ask("spin"); !strings.HasPrefix(got, Limit) {
 		t.Errorf("a row that exceeds the limit: got %s", got)
 	}
@@ -58,7 +58,7 @@ func TestConversionsOfOneCallHaveALimit(t *testing.T) {
 // The steps of a build convert rows first, so they must wait for disk space too.
 func TestBuildDoesNotHideTheGrowthOfAConversion(t *testing.T) {
 	const pad = `convert = { rows = function(row) row.pad = string.rep("x", 500) return row end }`
-	l := withBounds(t, ledger(1, "", ""), NewestLanguage)
+	l := withBounds(t, ledger(1, "", ""), oldLanguage)
 	l.call("fill", 1, 9000)
 	l.do(pushOver(t, l.Machine, ledger(2, "", pad)))
 	l.prepare(ledger(3, `order = "b"`, pad))

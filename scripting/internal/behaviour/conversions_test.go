@@ -20,9 +20,18 @@ func converting(body string) string {
 // addC gives each row the field c, and fails for rows with the field bad.
 var addC = converting(`assert(not row.bad, "bad row") row.c = row.c or key return row`)
 
-func convertingLedger(t *testing.T, rows int) *living {
+// convertingLedger returns a machine that has begun to convert manyRows by addC.
+func convertingLedger(t *testing.T) *living {
 	l := installedIn(t, ledger(1, ledgerIndexes, ""), NewestLanguage)
-	l.call("fill", 1, rows)
+	l.call("fill", 1, manyRows)
+	l.want(pushOver(t, l.Machine, ledger(2, ledgerIndexes, oneWay(addC))), `{"hash"`)
+	return l
+}
+
+// oldConversion returns a machine in oldLanguage that has begun to convert 2500 rows by addC.
+func oldConversion(t *testing.T) *living {
+	l := installedIn(t, ledger(1, ledgerIndexes, ""), oldLanguage)
+	l.call("fill", 1, 2500)
 	l.want(pushOver(t, l.Machine, ledger(2, ledgerIndexes, addC)), `{"hash"`)
 	return l
 }
@@ -35,8 +44,8 @@ func (l *living) stored(field string) (n int) {
 	return n
 }
 
-func TestScriptSeesOneFormAtEachStep(t *testing.T) {
-	l := convertingLedger(t, 2500)
+func TestScriptSeesOneFormAtEachStepOfAnOldConversion(t *testing.T) {
+	l := oldConversion(t)
 	for step, more := 0, true; more; step++ {
 		l.call("rename", 2400+step, -step) // behind the cursor
 		l.wantAnswer(fmt.Sprintf(`"c":%d}`, 2400+step), "get", -step)
@@ -70,7 +79,10 @@ func TestEveryReadConverts(t *testing.T) {
 local owners = state.map("owners")
 local rows = state.map("rows", { scan = true, of = owners })
 return { name = "reads", version = %d, commands = {
-  fill = function() owners:set(1, 1) rows:of(1):set(1, 1) end,
+  fill = function(n)
+    owners:set(1, 1) owners:set(2, 1) rows:of(1):set(1, 1)
+    for i = 1, n do rows:of(2):set(i, 1) end
+  end,
   read = function()
     local m = rows:of(1)
     return { m:get(1), select(2, m:first()), select(2, m:last()), select(2, m:at(1)),
@@ -79,8 +91,8 @@ return { name = "reads", version = %d, commands = {
   end }, %s }`, version, more)}
 	}
 	l := installedIn(t, source(1, ""), NewestLanguage)
-	l.call("fill")
-	l.do(pushOver(t, l.Machine, source(2, converting("return math.max(row, 5)"))))
+	l.want(encode(t, "fill", manyRows), "null")
+	l.do(pushOver(t, l.Machine, source(2, oneWay(converting("return row + 4"), "rows"))))
 	l.want(encode(t, "read"), "[5,5,5,5,5,5,5,5,5,6]")
 }
 
@@ -94,20 +106,30 @@ func TestConvertIsHeldToItsRules(t *testing.T) {
 		"return math.random()":                   "math.random may be used in commands only",
 		"emit('t', 1)":                           "convert must not use emit",
 		"timer.at(1, 'set')":                     "convert must not use timer.at",
-		"row.c = (row.c or 0) + 1 return row":    "changes a row that it has converted already",
-		"row.b = 0 return row":                   "changes a field of the index or order 'ab'",
-		"row.b = nil return row":                 "changes a field of the index or order 'ab'",
 		"row.c = tostring return row":            "cannot be stored",
 		"while true do row = ('x'):rep(9e5) end": "limit",
 	} {
 		l := installedIn(t, ledger(1, ledgerIndexes, ""), NewestLanguage)
 		l.call("fill", 1, 3)
-		next := ledger(2, ledgerIndexes, converting(body))
-		tried := l.ask(trialQuery, next.Name, string(next.Text), NewestLanguage, "")
-		l.do(l.pushNewest(next))
+		got := l.do(l.pushNewest(ledger(2, ledgerIndexes, oneWay(converting(body)))))
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", body, got, want)
+		}
+	}
+}
+
+func TestOldConvertMustKeepItsResultAndTheIndexes(t *testing.T) {
+	for body, want := range map[string]string{
+		"row.c = (row.c or 0) + 1 return row": "changes a row that it has converted already",
+		"row.b = 0 return row":                "changes a field of the index or order 'ab'",
+		"row.b = nil return row":              "changes a field of the index or order 'ab'",
+	} {
+		l := installedIn(t, ledger(1, ledgerIndexes, ""), oldLanguage)
+		l.call("fill", 1, 3)
+		l.do(pushOver(t, l.Machine, ledger(2, ledgerIndexes, converting(body))))
 		inCommand := l.call("rename", 1, 9)
 		l.finish()
-		for _, got := range []string{tried, inCommand, l.ask("get", 1), l.ask(progressQuery)} {
+		for _, got := range []string{inCommand, l.ask("get", 1), l.ask(progressQuery)} {
 			if !strings.Contains(got, want) {
 				t.Errorf("%s: got %s, want %s", body, got, want)
 			}
@@ -120,30 +142,30 @@ func TestFailingRowStopsConversionUntilItChanges(t *testing.T) {
 		encode(t, "delete", 1200), encode(t, "set", 1200, map[string]any{"c": 1}),
 	} {
 		l := installedIn(t, ledger(1, ledgerIndexes, ""), NewestLanguage)
-		l.call("fill", 1, 1500)
+		l.call("fill", 1, manyRows)
 		l.call("set", 1200, map[string]any{"bad": true})
-		l.want(pushOver(t, l.Machine, ledger(2, ledgerIndexes, addC)), `{"hash"`)
+		l.want(pushOver(t, l.Machine, ledger(2, ledgerIndexes, oneWay(addC))), `{"hash"`)
 		l.finish()
 		l.restart()
 		want := []string{"rows"}
 		if got := l.StoppedConversions(); !slices.Equal(got, want) || l.step() {
 			t.Errorf("got %v, want %v and no further step", got, want)
 		}
-		l.wantAnswer(`"done":1199,"failure":"error: bad row","key":"1200"`, names.Script)
+		l.wantAnswer(`bad row","key":"1200"`, names.Script)
 		l.wantAnswer(`"c":1300`, "get", 1300)
 		l.do(remedy)
 		l.finish()
-		if l.StoppedConversions() != nil || l.stored("c") < 1499 {
+		if l.StoppedConversions() != nil || l.stored("c") < manyRows-1 {
 			t.Errorf("got %v and %d converted rows", l.StoppedConversions(), l.stored("c"))
 		}
 	}
 }
 
-func TestPushAndRollbackAtEachStepOfConversion(t *testing.T) {
+func TestPushAndRollbackAtEachStepOfAnOldConversion(t *testing.T) {
 	third := ledger(3, ledgerIndexes, converting(`row.d = true return row`))
 	for steps := range 3 {
 		begin := func() *living {
-			l := convertingLedger(t, 2500)
+			l := oldConversion(t)
 			for range steps {
 				l.step()
 			}
@@ -152,7 +174,8 @@ func TestPushAndRollbackAtEachStepOfConversion(t *testing.T) {
 		l := begin()
 		l.wantNoTrace(pushOver(t, l.Machine, ledger(3, ledgerIndexes, "")),
 			"refused: the rows of 'rows' are not all converted yet")
-		l.wantNoTrace(planOf(t, third), `{"after"`)
+		plan, err := EncodePlan(third, oldLanguage)
+		l.wantNoTrace(must(t, plan, err), `{"after"`)
 		l.do(rollbackOf(t, l.Machine))
 		if l.finish() != 0 || l.stored("c") != steps*stepRows {
 			t.Errorf("got %d converted rows after a rollback at step %d", l.stored("c"), steps)
@@ -179,8 +202,8 @@ func TestPushAndRollbackAtEachStepOfConversion(t *testing.T) {
 
 func TestTrialGoesThroughAllRowsInPages(t *testing.T) {
 	l := installedIn(t, ledger(1, "", ""), NewestLanguage)
-	l.call("fill", 1, 1200)
-	next := ledger(2, "", converting(`for _ = 1, 10000 do end assert(not row.bad) return row`))
+	l.call("fill", 1, manyRows)
+	next := ledger(2, "", oneWay(converting(`for _ = 1, 1000 do end assert(not row.bad) return row`)))
 	try := func() (pages, rows int, last string) {
 		for cursor, more := "", true; more; more = cursor != "" {
 			var page struct {
@@ -193,11 +216,11 @@ func TestTrialGoesThroughAllRowsInPages(t *testing.T) {
 		}
 		return pages, rows, last
 	}
-	if pages, rows, last := try(); pages < 2 || rows != 1200 {
+	if pages, rows, last := try(); pages < 2 || rows != manyRows {
 		t.Errorf("got %d rows in %d pages, the last %s", rows, pages, last)
 	}
 	l.call("set", "z", map[string]any{"bad": true})
-	if _, _, last := try(); !strings.Contains(last, `the row "z" of 'rows' cannot be converted`) {
+	if _, _, last := try(); !strings.Contains(last, `fails for the row "z"`) {
 		t.Errorf("got %s", last)
 	}
 }
@@ -206,7 +229,7 @@ func TestTrialGoesThroughAllRowsInPages(t *testing.T) {
 // entry, for which writes wait, and the growth of the heap.
 func BenchmarkSteps(b *testing.B) {
 	for name, next := range map[string]Source{
-		"build": ledger(2, ledgerIndexes, ""), "convert": ledger(2, "", addC),
+		"build": ledger(2, ledgerIndexes, ""), "convert": ledger(2, "", oneWay(addC)),
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
@@ -235,21 +258,12 @@ func BenchmarkSteps(b *testing.B) {
 	}
 }
 
-func TestPushOverUnfinishedConversionWarns(t *testing.T) {
-	l := convertingLedger(t, 2500)
-	third := ledger(3, ledgerIndexes, converting(`row.d = true return row`))
+func TestOldConversionThatWasDroppedMustGoOn(t *testing.T) {
+	l := oldConversion(t)
 	without := Source{Name: "m.lua", Text: fmt.Appendf(nil,
 		`return {name = %q, version = 3, commands = {f = function() end}}`, scriptOf(l).Name)}
-	for want, src := range map[string]Source{
-		"that the running one has not converted": third, "so its conversion stops": without,
-	} {
-		l.wantAnswer(want, "@losses", src.Name, string(src.Text), NewestLanguage)
-	}
 	l.want(pushOver(t, l.Machine, without), "{")
 	l.wantNoTrace(pushOver(t, l.Machine, ledger(4, ledgerIndexes, "")),
 		"refused: the rows of 'rows' were not all converted when a version dropped it")
 	l.want(pushOver(t, l.Machine, ledger(4, ledgerIndexes, addC)), "{")
-	l.finish()
-	fifth := ledger(5, ledgerIndexes, addC)
-	l.wantAnswer(`{"warnings":[]}`, "@losses", fifth.Name, string(fifth.Text), NewestLanguage)
 }

@@ -84,11 +84,11 @@ func TestConvertsOnceFromVersion8On(t *testing.T) {
 }
 
 func TestLoopConvertsTheRowsAsTheyWereWhenItBegan(t *testing.T) {
-	newClub(t, NewestLanguage).want(encode(t, "loop", 2000), `["weekly","weekly"`)
+	newClub(t, oldLanguage).want(encode(t, "loop", 2000), `["weekly","weekly"`)
 }
 
 func TestMarksBelongToTheVersionThatWrote(t *testing.T) {
-	l := newClub(t, NewestLanguage)
+	l := newClub(t, oldLanguage)
 	l.call("clear", 2000)
 	l.want(pushOver(t, l.Machine, club(3)), "{")
 	l.wantAnswer(weekly, "news", 2000) // version 3 converts what version 2 wrote
@@ -102,7 +102,7 @@ func TestMarksBelongToTheVersionThatWrote(t *testing.T) {
 }
 
 func TestExportLeavesWrittenRows(t *testing.T) {
-	l := newClub(t, NewestLanguage)
+	l := newClub(t, oldLanguage)
 	l.call("clear", 2000)
 	scratch, err := os.CreateTemp(t.TempDir(), "")
 	if err != nil {

@@ -104,8 +104,8 @@ func TestPushAfterARollbackAcceptsWhatThatHasLeft(t *testing.T) {
 		{"", fmt.Sprintf(converts, "p.typo = 1"), "refused: rows of 'patrons'"},
 	} {
 		l := afterRollback(t, 12)
-		src := desk(3, c.classFields, c.fields)
-		data, err := EncodeTrial(src, 12, "")
+		src := desk(2, c.classFields, oneWay(c.fields, "patrons.name"))
+		data, err := EncodeTrial(src, NewestLanguage, "")
 		if got := shown1(t, l.Query(must(t, data, err))); strings.Contains(got, "misfits") ==
 			(c.want == "{") {
 			t.Errorf("%v: the trial answers %s", c, got)
@@ -122,7 +122,7 @@ func TestPushAfterARollbackAcceptsWhatThatHasLeft(t *testing.T) {
 
 func TestRowThatDoesNotFitKeepsItsFieldsWhenItIsCorrected(t *testing.T) {
 	l := installedIn(t, desk(1, "", ""), 12)
-	l.want(l.pushNewest(desk(2, "", `rollback = function()
+	l.want(pushOver(t, l.Machine, desk(2, "", `rollback = function()
 		patrons:set("a", { loans = { 5, { book = {}, due = 1 } }, name = { 1 }, tag = 1 }) end,`)), "{")
 	l.want(rollbackOf(t, l.Machine), "{")
 	l.expect(`["update","a"]`, "error: ",

@@ -130,14 +130,15 @@ return { name = "old", version = 1, commands = { set = function(k) m:set(k, {k})
 }
 
 func TestEvalSeesRowsAsTheScriptDoes(t *testing.T) {
-	l := convertingLedger(t, 2500)
-	l.wantEval(`local n = 0 for k, r in rows:pairs() do n = n + r.c - k + 1 end return n`, `2500`)
-	if l.stored("c") == 2500 {
+	l := convertingLedger(t)
+	l.wantEval(`local n = 0 for k, r in rows:pairs() do n = n + r.c - k + 1 end return n`, `10500`)
+	if l.stored("c") == manyRows {
 		t.Error("all rows were converted before")
 	}
 	l = stockedShop(t)
 	l.want(pushOver(t, l.Machine, Source{Name: "shop.lua", Text: []byte(`
-return { name = "shop", version = 2, commands = { f = function() end } }`)}), `{"hash"`)
+return { name = "shop", version = 2, commands = { f = function() end },
+  migrations = { { name = "m", discards = { "carts", "items", "old-carts" } } } }`)}), `{"hash"`)
 	l.wantEval(`carts:len()`, `the collections are: none`, `state.map("carts")`, `no collection`)
 }
 

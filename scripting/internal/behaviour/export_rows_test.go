@@ -89,15 +89,16 @@ return { name = "nest", version = 1, commands = { clear = function() a:remove{ f
 }
 
 func TestSnapshotRowsAreConverted(t *testing.T) {
-	l := convertingLedger(t, 2500)
+	l := convertingLedger(t)
 	l.step()
 	values, err := l.exported("rows", 0)
-	if n := strings.Count(strings.Join(values, ""), `"c":`); n != 2500 || l.stored("c") == n {
+	if n := strings.Count(strings.Join(values, ""), `"c":`); n != manyRows || l.stored("c") == n {
 		t.Errorf("got %d converted rows and %v; %d are stored so", n, err, l.stored("c"))
 	}
 	l = installedIn(t, ledger(1, ledgerIndexes, ""), NewestLanguage)
-	l.call("fill", 1, 3)
-	l.do(pushOver(t, l.Machine, ledger(2, ledgerIndexes, converting("assert(key ~= 2) return row"))))
+	l.call("fill", 1, manyRows)
+	failing := oneWay(converting("assert(key ~= 2) return row"))
+	l.do(pushOver(t, l.Machine, ledger(2, ledgerIndexes, failing)))
 	if _, err := l.exported("rows", 0); err == nil || !strings.Contains(err.Error(), "the row 2 of") {
 		t.Errorf("got %v, want the row that cannot be converted", err)
 	}
@@ -121,13 +122,13 @@ end } }`)}, NewestLanguage)
 
 func TestSnapshotRowsAreConvertedWithTheZoneRules(t *testing.T) {
 	l := installedIn(t, ledger(1, "", ""), NewestLanguage)
-	l.call("fill", 1, 2500)
+	l.call("fill", 1, manyRows)
 	l.do(tokyoAt(t, "2030a", 7))
-	next := ledger(2, "", converting(`return time.format(0, "Asia/Tokyo")`))
+	next := ledger(2, "", oneWay(converting(`return time.format(0, "Asia/Tokyo")`), "rows"))
 	next.Text = append([]byte(withTime), next.Text...)
 	l.want(pushOver(t, l.Machine, next), `{"hash"`)
 	values, err := l.exported("rows", 0)
-	if n := strings.Count(strings.Join(values, ""), "+07:00"); n != 2500 || l.stored("b") == 0 {
+	if n := strings.Count(strings.Join(values, ""), "+07:00"); n != manyRows || l.stored("b") == 0 {
 		t.Errorf("got %d rows by the new rules and %v; %d await conversion", n, err, l.stored("b"))
 	}
 }

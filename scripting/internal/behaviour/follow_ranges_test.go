@@ -32,8 +32,12 @@ local function put(u, i, at, text, tags)
 end
 local function wide(u, i) return u .. ("\255"):rep(300) .. i end
 local function store(m, key, v) if v == nil then m:delete(key) else m:set(key, v) end end
-return { name = "mail", version = version,
-  convert = { rows = function(row) row.form = version return row end },
+local migrations = {}
+for v = 2, version do
+  migrations[v - 1] = { name = "v" .. v, rollback = false, discards = { "rows.form" },
+    convert = { rows = function(row) row.form = v return row end } }
+end
+return { name = "mail", version = version, migrations = migrations,
   commands = {
     put = put,
     join = function(u) users:set(u, true) end,

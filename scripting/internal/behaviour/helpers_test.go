@@ -36,6 +36,8 @@ const (
 
 	planMark     = 1 << 16  // added to the language of a push
 	planRows     = 50_000   // that a plan compares
+	manyRows     = 10_500   // more than the entry of a push converts
+	oldLanguage  = 12       // the last with migrate, convert and rollback as fields of a script
 	stepRows     = 1000     // of a build or a conversion
 	rowsFreed    = 512      // without an owner, by each entry
 	rowsFired    = 4096     // the same, by @fire
@@ -399,9 +401,18 @@ func (l *living) expect(pairs ...string) {
 	}
 }
 
-func (l *living) pushNewest(src Source) []byte {
-	data, err := EncodePushIn(src, scriptOf(l).Hash, NewestLanguage)
+func (l *living) pushNewest(src Source) []byte { return l.pushIn(src, NewestLanguage) }
+
+func (l *living) pushIn(src Source, language uint32) []byte {
+	data, err := EncodePushIn(src, scriptOf(l).Hash, language)
 	return must(l.t, data, err)
+}
+
+// oneWay returns the field migrations, with one that has these functions.
+func oneWay(functions string, discards ...string) string {
+	list := strings.Trim(strings.ReplaceAll(fmt.Sprintf("%q", discards), " ", ","), "[]")
+	return `migrations = { { name = "m", rollback = false, discards = {` + list + `}, ` + functions +
+		" } },"
 }
 
 func (l *living) upgradeTo(language uint32) {

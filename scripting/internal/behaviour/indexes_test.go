@@ -265,8 +265,8 @@ func TestNewCommandsAreUnknownInVersion6(t *testing.T) {
 	l.wantNoTrace(must(t, data, err), BadArguments)
 }
 
-func TestRollbackCanSkipItsFunction(t *testing.T) {
-	l := installedIn(t, ledger(1, "", ""), NewestLanguage)
+func TestOldRollbackCanSkipItsFunction(t *testing.T) {
+	l := installedIn(t, ledger(1, "", ""), oldLanguage)
 	l.do(pushOver(t, l.Machine, ledger(2, "", `rollback = function() fail("no") end`)))
 	l.wantNoTrace(rollbackOf(t, l.Machine), "no: rollback")
 	data, err := EncodeRollbackSkipping(scriptOf(l).Hash)
@@ -374,7 +374,7 @@ func TestLookupsAndStoresBypassNothing(t *testing.T) {
 	if len(writerOf(l).Lookups) != 1 || len(writerOf(l).Stores) != 1 {
 		t.Fatalf("got the lookups %v and the stores %v", writerOf(l).Lookups, writerOf(l).Stores)
 	}
-	l.call("fill", 1, 1500)
+	l.call("fill", 1, manyRows)
 	indexed := source(2, ledgerIndexes, "")
 	l.prepare(indexed)
 	l.step()
@@ -385,7 +385,7 @@ func TestLookupsAndStoresBypassNothing(t *testing.T) {
 	l.want(pushOver(t, l.Machine, indexed), `{"hash"`)
 	l.wantNoTrace(encode(t, "set", 1, map[string]any{"a": 2, "b": 2}), Duplicate)
 
-	l.want(pushOver(t, l.Machine, source(3, "", addC)), `{"hash"`)
+	l.want(pushOver(t, l.Machine, source(3, "", oneWay(addC))), `{"hash"`)
 	view, _ := l.View()
 	defer view.Release()
 	if got := shown1(t, view.Query(encode(t, "get", 1500))); !strings.Contains(got, `"c":1500`) {

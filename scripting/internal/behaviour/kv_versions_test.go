@@ -69,34 +69,16 @@ func TestEarlierKVIsNoStranger(t *testing.T) {
 	}
 }
 
-// TestKeysOfVersion1GetARevision: it is the index of the push, also after a rollback.
+// TestKeysOfVersion1GetARevision: it is the index of the push.
 func TestKeysOfVersion1GetARevision(t *testing.T) {
-	m, index := machineIn(t, Default(), OldestLanguage), core.Index(0)
-	do := func(want string, data []byte, err error) {
-		t.Helper()
-		index++
-		got := ""
-		if f := apply(t, m, []core.Entry{commandEntry(index, data)})[0].Failure; f != nil {
-			got = f.Code
-		}
-		if got != want || err != nil {
-			t.Fatalf("entry %d: got %q and %v, want %q", index, got, err, want)
-		}
-	}
-	for range 2 {
-		do("", encode(t, "put", "x", "old"), nil)
-		do("", encode(t, "put", "y", "old"), nil)
-		data, err := EncodePushIn(NewestKV(), sha256.Sum256(Default().Text), NewestLanguage)
-		do("", data, err)
-		pushed := uint64(index)
-		for _, revision := range []uint64{0, pushed - 1, 1} {
-			do("conflict", encode(t, "put_with", "x", "new", nil, revision), nil)
-		}
-		do("", encode(t, "put_with", "x", "new", nil, pushed), nil)
-		do("conflict", encode(t, "put_with", "x", "newer", nil, pushed), nil)
-		do("", encode(t, "del_if", "y", pushed), nil)
-		data, err = EncodeRollback(sha256.Sum256(NewestKV().Text))
-		do("", data, err)
+	for _, first := range []Source{Default(), KV()} {
+		l := installedIn(t, first, OldestLanguage)
+		l.expect(`["put","x","old"]`, `"OK"`, `["put","y","old"]`, `"OK"`)
+		l.want(l.pushNewest(NewestKV()), `{"hash"`)
+		l.expect(`["put_with","x","new",null,0]`, "conflict", `["put_with","x","new",null,3]`, "conflict",
+			`["put_with","x","new",null,4]`, "7", `["put_with","x","newer",null,4]`, "conflict",
+			`["entry","y"]`, `{"key":"y","revision":4,"value":"old"}`)
+		l.wantNoTrace(rollbackOf(t, l.Machine), "refused: migration 'revisions' is one-way")
 	}
 }
 
@@ -180,28 +162,32 @@ func TestCasAndTxnMatchOnlyTheSameDocument(t *testing.T) {
 	}
 }
 
-// TestEarlierKVIsReplaced: its keys keep their values and revisions, also after a rollback.
+// TestEarlierKVIsReplaced: its keys keep their values and revisions.
 func TestEarlierKVIsReplaced(t *testing.T) {
-	replaceKV(t, retired(t, "kv3"), jsonvalue.ExactFrom)
-	replaceKV(t, retired(t, "kv4"), 12)
+	for name, language := range map[string]uint32{"kv2": 7, "kv3": 10, "kv4": 12} {
+		l := installedIn(t, Default(), OldestLanguage)
+		l.call("put", "first", "a")
+		l.want(l.pushIn(retired(t, name), language), `{"hash"`)
+		l.call("put", "later", "b")
+		l.want(l.pushNewest(NewestKV()), `{"hash"`)
+		for _, version := range []int{5, int(name[2] - '0')} {
+			l.expect(`["entry","first"]`, `{"key":"first","revision":3,"value":"a"}`,
+				`["entry","later"]`, `{"key":"later","revision":4,"value":"b"}`)
+			if l.Version() != version {
+				t.Errorf("%s: got version %d, want %d", name, l.Version(), version)
+			}
+			l.do(rollbackOf(t, l.Machine))
+		}
+	}
 }
 
-func replaceKV(t *testing.T, earlier Source, language uint32) {
-	m := machineIn(t, earlier, language)
-	push, err := EncodePushIn(NewestKV(), sha256.Sum256(earlier.Text), NewestLanguage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	back, err := EncodeRollback(sha256.Sum256(NewestKV().Text))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, data := range [][]byte{
-		encode(t, "put", "x", "a"), push, encode(t, "put_with", "x", "b", nil, 1), back,
-		encode(t, "put_with", "x", "c", nil, 3),
-	} {
-		if f := apply(t, m, []core.Entry{commandEntry(core.Index(i+1), data)})[0].Failure; f != nil {
-			t.Fatalf("entry %d: %v", i+1, f)
+// TestEarlierLanguagesGetTheBuiltInMachinesOfRelease9: they lack migrations.
+func TestEarlierLanguagesGetTheBuiltInMachinesOfRelease9(t *testing.T) {
+	for name, newest := range map[string]Source{"kv4": NewestKV(), "redis5": NewestRedis()} {
+		want := sha256.Sum256(retired(t, name).Text)
+		l := installedIn(t, newest, oldLanguage)
+		if scriptOf(l).Hash != want || !l.IsLocal(want) || scriptOf(machineIn(t, newest, 9)).Hash != want {
+			t.Errorf("got %s, want %s", l, name)
 		}
 	}
 }

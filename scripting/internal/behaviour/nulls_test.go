@@ -124,13 +124,11 @@ func TestConversionKeepsNulls(t *testing.T) {
 	for body, want := range map[string]string{
 		`row.n = row.n or 3`: `{"a":null,"n":3,"o":{"z":null}}`,
 		`row.a = nil`:        `{"o":{"z":null}}`,
-		// Version 10 accepts this function, whose second run removes only a null.
-		`if row.n then row.a = nil end row.n = 3`: `{"a":null,"n":3,"o":{"z":null}}`,
 	} {
 		l := nullsWith(t, "")
 		l.expect(`["put","a",{"a":null,"o":{"z":null}}]`, "null")
 		next := strings.Replace(fmt.Sprintf(nullsScript, ""), "version = 1,",
-			"version = 2, convert = { rows = function(row) "+body+" return row end },", 1)
+			"version = 2,"+oneWay(converting(body+" return row")), 1)
 		l.want(l.pushNewest(Source{Name: "nulls.lua", Text: []byte(next)}), `{`)
 		l.expect(`["get","a"]`, want)
 		l.finish()

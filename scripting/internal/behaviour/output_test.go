@@ -20,17 +20,21 @@ func (all *outputs) Print(o Output) {
 }
 
 func talker(version int, say string) Source {
+	migrations := ""
+	if version > 1 {
+		migrations = oneWay(`migrate = function() say("migrating") end`)
+	}
 	return Source{Name: "talker.lua", Text: fmt.Appendf(nil, `-- prints by say
 local function say(...) %s end
 local function deep(n) if n == 0 then error("deep") end deep(n - 1) end
 local trap = setmetatable({ 1 }, { __tostring = error, __index = error })
 say("loading")
-return { name = "talker", version = %d, migrate = function() say("migrating") end, commands = {
+return { name = "talker", version = %d, %s commands = {
   talk = function() say("a b", 1.5, nil, { true, x = "y", [9] = { {{{}}} } }, trap) end,
   long = function() local t = {} t[1] = t say(("x"):rep(5000), t) end,
   crash = function(n) deep(n) end,
   refuse = function() fail("no") end,
-}, queries = { ask = function() say("asked") end } }`, say, version)}
+}, queries = { ask = function() say("asked") end } }`, say, version, migrations)}
 }
 
 func TestOutputChangesNoResultAndNoPrice(t *testing.T) {

@@ -27,16 +27,18 @@ func nextAlarms(last string) Source {
 local count, ids = state.value("count", 0), state.map("ids", {order = "value", expires = true})
 local notes = state.map("notes", {of = ids})
 return { name = "alarms", version = 2, commands = { sound = function() end },
+  migrations = { { name = "m", rollback = false, discards = { "ids", "dropped", "@timers" },
   migrate = function()
+    if ids:len() == 0 then return end
     local first = timer.at(4e12, "sound")
     for name, id in ids:pairs() do
       assert(id ~= first, "an id is used twice")
       if not timer.cancel(id) then fail("lost_timer", name) end
       ids:set(name, timer.at(5, "sound")) ids:expire(name, 4e12) notes:of(name):set(1, 1)
-      count:set(count:get() + 1) emit("moved", name)
+      count:set((count:get() or 0) + 1) emit("moved", name)
     end
     %s
-  end }`, last)}
+  end } } }`, last)}
 }
 
 func newAlarms(t *testing.T, language uint32) *living {
@@ -48,7 +50,7 @@ func newAlarms(t *testing.T, language uint32) *living {
 
 func TestPlanLeavesNoTrace(t *testing.T) {
 	const report = `{"after":{"count":1,"ids":2,"ids@expires":2,"ids@gone":0,"ids@row":2,"notes":2},` +
-		`"before":{"dropped":2,"ids":2},"from":1,`
+		`"before":{"dropped":2,"ids":2},`
 	for language := uint32(OldestLanguage); language <= NewestLanguage; language++ {
 		l, twin := newAlarms(t, language), newAlarms(t, language)
 		l.Observe(func(*core.Entry, []Write) { t.Error("a plan has told of writes") })
@@ -57,12 +59,12 @@ func TestPlanLeavesNoTrace(t *testing.T) {
 		view, _ := l.View()
 		get := encode(t, "get", "late")
 		l.wantNoTrace(planOf(t, nextAlarms("")), report)
-		l.wantNoTrace(planOf(t, nextAlarms(`fail("no", "way")`)), "no: migrate: way")
-		l.wantNoTrace(planOf(t, nextAlarms("while true do end")), "limit: migrate: ")
-		l.wantNoTrace(planOf(t, l.Local()), "version: ")
+		l.wantNoTrace(planOf(t, nextAlarms(`fail("no", "way")`)), "no: migrate of 'm': way")
+		l.wantNoTrace(planOf(t, nextAlarms("while true do end")), "limit: migrate of 'm': ")
 		upgrade, err := EncodeUpgradePlan(NewestLanguage)
 		want := map[bool]string{true: `{"after":{"dropped":2,"ids":2}`, false: "version: "}
 		l.wantNoTrace(must(t, upgrade, err), want[language < NewestLanguage])
+		l.wantNoTrace(planOf(t, l.Local()), want[language < NewestLanguage])
 		if got, want := view.Query(get), twin.Query(get); !reflect.DeepEqual(got, want) {
 			t.Errorf("language %d: an earlier view shows %v, want %v", language, got, want)
 		}

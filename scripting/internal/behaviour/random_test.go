@@ -11,15 +11,20 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 )
 
-// dice returns a script whose command roll and query peek return an expression. migrate stores it.
+// dice returns a script whose command roll and query peek return an expression. The migration
+// of a later version stores it.
 func dice(version int, head, expression string) Source {
+	migrations := ""
+	if version > 1 {
+		migrations = oneWay("migrate = function() last:set(draw()) end", "last")
+	}
 	return Source{Name: "dice.lua", Text: fmt.Appendf(nil, `%s
 		local last = state.value("last")
 		local function draw() return %s end
-		return { name = "dice", version = %d, migrate = function() last:set(draw()) end,
+		return { name = "dice", version = %d, %s
 		  commands = { roll = function() return draw() end },
 		  queries = { peek = function() return draw() end, last = function() return last:get() end },
-		}`, head, expression, version)}
+		}`, head, expression, version, migrations)}
 }
 
 func seededIn(t *testing.T, src Source, language uint32, seed byte) *living {

@@ -1,6 +1,7 @@
 package behaviour
 
 import (
+	"cmp"
 	"compress/gzip"
 	"crypto/sha1"
 	"crypto/sha256"
@@ -209,30 +210,33 @@ func TestManyMembersAreRemovedWithTheLongOnes(t *testing.T) {
 	}
 }
 
-func TestNewestRedisTakesOverFromTheThirdAndBack(t *testing.T) {
-	l := installedIn(t, retired(t, "redis3"), 8)
-	l.redis("rpush l a b c")
-	l.redis("del l2")
-	l.call("eval", "return 3", 0)
-	l.limitTo(0)
-	push, err := EncodePushIn(NewestRedis(), scriptOf(l).Hash, NewestLanguage)
-	l.want(must(t, push, err), `{"hash"`)
-	l.call("eval", "return 4", 0)
-	for _, version := range []int{6, 3} {
+func TestNewestRedisTakesOverFromEachVersion(t *testing.T) {
+	const marked = "\xff\xff\xff\xff\xff\xff\xff\xffk"
+	for name, language := range map[string]uint32{"redis2": 7, "redis3": 8, "redis4": 9, "redis5": 12} {
+		l := installedIn(t, retired(t, name), language)
+		l.redis("rpush l a b c")
+		l.redis("set " + marked + " v")
+		l.call("eval", "return 3", 0)
+		l.want(l.pushNewest(NewestRedis()), `{"hash"`)
+		l.call("eval", "return 4", 0)
 		l.say("lrange l 0 -1", `["a","b","c"]`)
+		l.say("get "+marked, `"v"`)
 		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 3"))), "3")
 		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 4"))), "4")
-		if l.Version() != version {
-			t.Errorf("got version %d, want %d", l.Version(), version)
+		if l.do(rollbackOf(t, l.Machine)); (l.Version() == 5) != (name == "redis5") {
+			t.Errorf("%s: got version %d after a rollback", name, l.Version())
 		}
-		l.do(rollbackOf(t, l.Machine))
 	}
 }
 
 // retired returns a released version of a built-in machine that is no longer installed.
 func retired(t *testing.T, name string) Source {
 	t.Helper()
-	file, err := os.Open("../../testdata/" + name + ".lua.gz")
+	dir := cmp.Or(map[string]string{
+		"kv4": "../../machines/first/", "redis5": "../../machines/first/",
+		"redis2": "../../../transport/api/redisapi/testdata/",
+	}[name], "../../testdata/")
+	file, err := os.Open(dir + name + ".lua.gz")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -286,7 +290,4 @@ func TestRedisDropsTheScriptThatWasUsedLeastRecently(t *testing.T) {
 	if got := spaceOf(l).Live().Sizes(); !maps.Equal(got, before) {
 		t.Errorf("got the sizes %v, want %v", got, before)
 	}
-	l.want(rollbackOf(t, l.Machine), `{"hash"`)
-	eval(2000, 2000)
-	wantKept("[true,false,true]", 1, 601, 602)
 }

@@ -33,14 +33,7 @@ func TestNewestRedisTakesOverTheDataOfTheFirst(t *testing.T) {
 	} {
 		l.say(line, "")
 	}
-	data, err = EncodePushIn(NewestRedis(), scriptOf(l).Hash, 6)
-	if got := l.do(must(t, data, err)); !strings.Contains(got, "cluster upgrade") {
-		t.Errorf("a push in version 6: got %s", got)
-	}
-	data, err = EncodePushIn(NewestRedis(), scriptOf(l).Hash, 7)
-	if got := l.do(must(t, data, err)); l.Version() != 6 {
-		t.Fatal(got)
-	}
+	l.want(l.pushNewest(NewestRedis()), `{"hash"`)
 	l.say("mget s "+mark+" "+longest, `["text","1","3"]`)
 	l.say("lpop "+mark+"\x00"+mark, `"2"`)
 	l.say("keyspace", "[[0,7,1]]")
@@ -55,16 +48,7 @@ func TestNewestRedisTakesOverTheDataOfTheFirst(t *testing.T) {
 	l.say("zrank z "+member, "1")
 	l.say("zrank z "+member+"m", "2")
 	l.say("expiretime z", "9000000000")
-
-	l.wantNoTrace(rollbackOf(t, l.Machine), "refused")
-	l.say("flushall", "")
-	l.say("hset small f v", "1")
-	l.wantNoTrace(rollbackOf(t, l.Machine), "refused")
-	l.say("set small text", "")
-	if got := l.do(rollbackOf(t, l.Machine)); l.Version() != 1 {
-		t.Fatal(got)
-	}
-	l.say("get small", `"text"`)
+	l.wantNoTrace(rollbackOf(t, l.Machine), "refused: migration 'cache' is one-way")
 }
 
 // redisBytes returns the memory for each of n commands, whose format gets their number.

@@ -25,12 +25,6 @@ return { name = "x", version = %d, commands = { put = function(k) m:set(k, 5) en
 		if got := slices.Contains(spaceOf(w).Live().Names(), migratedName); got != want {
 			t.Errorf("language %d: got the collections %q", language, spaceOf(w).Live().Names())
 		}
-		for _, m := range []*Machine{w.Machine, restoredFrom(t, w.Machine, second)} {
-			got := (&warned{Machine: m, t: t}).losses(string(second.Text))
-			if strings.Contains(got, "version 2 was rolled back") != want {
-				t.Errorf("language %d: got %s", language, got)
-			}
-		}
 	}
 }
 
@@ -84,7 +78,7 @@ func TestRollbackRecordsEveryMigrationThatItLeavesFromLevel9(t *testing.T) {
 		if c.rollback != none {
 			fields += "rollback = function() " + c.rollback + " end"
 		}
-		for language := uint32(OldestLanguage); language <= NewestLanguage; language++ {
+		for language := uint32(OldestLanguage); language <= oldLanguage; language++ {
 			hasFunction := strings.Contains(fields, "rollback")
 			if hasFunction && language < 7 { // these have no function rollback
 				continue

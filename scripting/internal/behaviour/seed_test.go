@@ -25,7 +25,6 @@ func raffle(version int, draws bool) Source {
 	return Source{Name: "raffle.lua", Text: fmt.Appendf(nil, `%s
 		local last = state.value("last")
 		return { name = "raffle", version = %d,
-		  migrate = function() last:set(random:token()) end,
 		  commands = {
 		    token = function() last:set(random:token()) return last:get() end,
 		    undone = function()
@@ -113,15 +112,23 @@ func TestIntegersCoverTheirRangeEvenly(t *testing.T) {
 
 func TestScriptThatDrawsNeedsASeedOnce(t *testing.T) {
 	l := newRaffle(t, false, Seed{})
+	second := raffle(2, true)
+	second.Text = append(second.Text[:len(second.Text)-1], `migrations = { { name = "m",
+		discards = { "last" }, migrate = function() last:set(random:token()) end,
+		rollback = function() end } } }`...)
 	l.want(EncodeSeed(), "false")
-	l.wantNoTrace(pushOver(t, l.Machine, raffle(2, true)), "refused: the script draws")
-	plan, err := EncodePlan(raffle(2, true), NewestLanguage)
+	l.wantNoTrace(pushOver(t, l.Machine, second), "refused: the script draws")
+	plan, err := EncodePlan(second, NewestLanguage)
 	l.wantNoTrace(must(t, plan, err), "{")
-	l.want(l.pushNewest(raffle(2, true)), "{")
+	l.want(l.pushNewest(second), "{")
 	if got := l.ask("last"); len(got) != 24 || !l.Draws() {
 		t.Errorf("migrate drew %s; Draws is %t", got, l.Draws())
 	}
-	l.want(rollbackOf(t, l.Machine), "{") // the key stays, out of reach
+	back, err := Change{
+		Source: raffle(1, false), Language: NewestLanguage, Replaces: scriptOf(l).Hash,
+		IsRollback: true, Discard: []string{"last"},
+	}.Command()
+	l.want(must(t, back, err), "{") // the key stays, out of reach
 	if err := l.Restore(bytes.NewReader(snapshotOf(t, l.Machine))); err != nil || l.Draws() {
 		t.Fatalf("got %v; Draws is %t", err, l.Draws())
 	}

@@ -104,7 +104,7 @@ func TestPushMustFitAndRollbackAlwaysDoes(t *testing.T) {
 	l.wantNoTrace(must(t, plan, err), isFull)
 	l.wantNoTrace(pushOver(t, l.Machine, indexed), isFull)
 	l.wantNoTrace(pushOver(t, l.Machine, ledger(2, "",
-		`migrate = function() for k = 101, 200 do rows:set(k, { a = 1 }) end end`)), isFull)
+		oneWay(`migrate = function() for k = 1, rows:len() do rows:set(-k, { a = 1 }) end end`))), isFull)
 	l.SetMaxSize("shop", 0)
 	l.want(pushOver(t, l.Machine, indexed), `{"hash"`)
 	l.want(pushOver(t, l.Machine, ledger(3, "", "")), `{"hash"`)
@@ -113,11 +113,11 @@ func TestPushMustFitAndRollbackAlwaysDoes(t *testing.T) {
 }
 
 func TestConversionStopsAtTheLimitUntilThatIsSet(t *testing.T) {
-	l := convertingLedger(t, 2500)
+	l := convertingLedger(t)
 	l.limitTo(7000)
 	l.finish()
 	size, limit := l.Size()
-	if n := l.stored("c"); n == 0 || n == 2500 || size > limit+500 || l.StoppedConversions() == nil {
+	if n := l.stored("c"); n == 0 || n == manyRows || size > limit+500 || l.StoppedConversions() == nil {
 		t.Fatalf("got %d converted rows, size %d of %d, stopped %v", n, size, limit,
 			l.StoppedConversions())
 	}
@@ -128,7 +128,7 @@ func TestConversionStopsAtTheLimitUntilThatIsSet(t *testing.T) {
 	l.restart()
 	l.limitTo(1 << 20)
 	l.finish()
-	if l.stored("c") != 2500 || l.StoppedConversions() != nil {
+	if l.stored("c") != manyRows || l.StoppedConversions() != nil {
 		t.Errorf("got %d converted rows, stopped %v", l.stored("c"), l.StoppedConversions())
 	}
 }

@@ -16,14 +16,15 @@ return { name = %[1]q, version = %[2]d,
   commands = { put = function(x) rows:set(1, x) end, set = function(x) v:set(x) end,
     later = function() timer.at(ctx.time() + 1000, "put") end, pay = function() bank:call(1) end,
     regret = function() rows:set(1, 1) fail("no") end },
-  queries = { v = function() return "v=" .. v:get() end },
-  migrate = function() error("migrated") end }`, name, version)}
+  queries = { v = function() return "v=" .. v:get() end } }`, name, version)}
 }
 
 func TestUnusedMachineTakesAnyScript(t *testing.T) {
 	for _, next := range []Source{namedScript("b", 1), namedScript("b", 9), namedScript("a", 1)} {
 		l := installedIn(t, namedScript("a", 3), NewestLanguage)
 		l.call("regret")
+		failing := "," + oneWay("migrate = function() error() end") + "}"
+		next.Text = append(next.Text[:len(next.Text)-1], failing...)
 		plan, err := EncodePlan(next, NewestLanguage)
 		l.wantNoTrace(must(t, plan, err), "{")
 		l.want(l.pushNewest(next), "{")

@@ -2,11 +2,14 @@ package installed
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
 // The codes of failures when a script is replaced. Package scripting explains them.
@@ -50,7 +53,7 @@ func (i *Script) LoadNext(
 	next, s, err := Load(file, text, max(language, i.Language), i.readers, k)
 	switch {
 	case err != nil:
-		return nil, nil, script.Failed(Refused, err.Error()).Failure
+		return nil, nil, i.refuseNext(err)
 	case s.Rules.AnyFirstScript && (next.Name != i.Name || next.Version < i.Version) && isUnused():
 		s.IsFirst = true
 	case next.Name != i.Name:
@@ -140,9 +143,17 @@ func (i *Script) LoadUpgraded(language uint32) (*Script, *script.Script, *core.F
 	}
 	next, s, err := Load(canonical, i.Text, language, i.readers, i.Links)
 	if err != nil {
-		return nil, nil, script.Failed(Refused, err.Error()).Failure
+		return nil, nil, i.refuseNext(err)
 	}
 	return next, s, nil
+}
+
+// refuseNext returns the failure for a script that is to replace i, and does not load.
+func (i *Script) refuseNext(err error) *core.Failure {
+	if e, ok := errors.AsType[*language.OldFieldsError](err); ok {
+		e.Running, e.HasList = i.Version, lua.RulesOf(i.Language).Migrations
+	}
+	return script.Failed(Refused, err.Error()).Failure
 }
 
 // LoadTarget loads a new version of the script or, without a text, the previous one.

@@ -111,7 +111,7 @@ func newRunner(t *testing.T, text string, rules lua.Rules) *runner {
 	r.effects.UseLargeLimits(rules.LargeValues)
 	s.OnLoss = func(l script.Loss) { r.losses = append(r.losses, l) }
 	if at, ok := s.Companion(s.Number("old"), script.Converting); ok {
-		r.space.Set(at, s.Single, script.Conversion{}.Encode())
+		r.space.Set(at, s.Single, script.Conversion{Lacks: len(s.Migrations)}.Encode())
 	}
 	for i := range 2000 { // the rows of a small map are not fetched ahead
 		key := state.StringKey(nil, strings.Repeat("k", i%10*100/3)+strings.Repeat("y", i/10))
@@ -243,6 +243,9 @@ func (d dice) program(rules lua.Rules) string {
   if key == 3 then return plain:get(key) elseif key == 4 then table_of(row).z = 1 end
   return row
 end},`
+	}
+	if rules.Migrations {
+		convert = "migrations = {{name = 'm', rollback = false, " + convert + "}},"
 	}
 	var b strings.Builder
 	b.WriteString(declarations)

@@ -134,6 +134,9 @@ func (d *definition) read() error {
 	for k, v := range t.All {
 		d.field(k, v)
 	}
+	if err := d.refuseOldFields(t); err != nil {
+		return err
+	}
 	if t.Field("name").IsNil() {
 		d.refuse("the returned table has no name; add name = \"...\"")
 	}
@@ -207,16 +210,23 @@ func (d *definition) field(k, v lua.Value) {
 	case "rollback":
 		d.s.others[script.Rollback], _ = d.handler(name, v)
 	default:
-		added := ""
-		if d.s.Rules.Additions {
-			added = "internal, convert, "
-		}
-		if d.s.Rules.Additions8 {
-			added += "schedules, routes, "
-		}
-		d.refuse("the returned table has a field '%s'; there are name, version, commands, queries, "+
-			"%slimits, allow, invariant, migrate and rollback", shownValue(k), added)
+		d.refuse("the returned table has a field '%s'; there are name, version, commands, queries, %s",
+			shownValue(k), furtherFields(&d.s.Rules))
 	}
+}
+
+// furtherFields lists the fields of a script that follow its queries.
+func furtherFields(r *lua.Rules) string {
+	const oldest = "limits, allow, invariant, migrate and rollback"
+	switch {
+	case r.Migrations:
+		return "internal, schedules, routes, limits, allow, invariant and migrations"
+	case r.Additions8:
+		return "internal, convert, schedules, routes, " + oldest
+	case r.Additions:
+		return "internal, convert, " + oldest
+	}
+	return oldest
 }
 
 // addedField reads a field of lua.Rules.Additions, and reports whether it is one.

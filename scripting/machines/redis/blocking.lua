@@ -53,7 +53,6 @@ local MAX_OVERDUE = 1024 -- rows of each map that the timer reads at once
 --   try(need, i)       returns the reply from key i or nil, and a table for undo if it has taken
 --                      something
 --   undo(note, reply)  returns what try has taken
---   keep(note, reply)  optional: undo for a rollback. It may return arguments that read the reply
 --   same(need, i)      optional: a text that is equal for needs that get the same reply
 --   drains             after try has returned nil, the rest of the queue gets nothing either
 local ways = {}
@@ -164,27 +163,23 @@ local function remove(name, t)
 end
 
 -- abandon is remove for a ticket whose reply is not sent. It returns its work.
-local function abandon(name, t, is_rollback)
+local function abandon(name, t)
   local text = t.undo and replies:get(t.reply)
   remove(name, t)
   if not text then return VISIT_WORK end
   scope(t.database)
-  local way = ways[t.need.way]
-  local ok, args = pcall(is_rollback and way.keep or way.undo, t.undo, msgpack.unpack(text))
-  if not ok then
+  if not pcall(ways[t.need.way].undo, t.undo, msgpack.unpack(text)) then
     print("what was popped for a client that has left is lost: its key has another type now")
-  elseif args then
-    emit(waiters.topic(t.need.keys[1], t.need.type), { name, unpack(args) })
   end
   return REPLY_WORK + #text
 end
 
 -- abandon_all abandons rows of `tickets` until some work is done; the rest is returned when it is
 -- due. The last to be served is the first, so that elements get their old order.
-local function abandon_all(rows, work, is_rollback)
+local function abandon_all(rows, work)
   table.sort(rows, function(a, b) return (a[2].turn or 0) > (b[2].turn or 0) end)
   for _, row in ipairs(rows) do
-    if work > 0 or not row[2].undo then work = work - abandon(row[1], row[2], is_rollback) end
+    if work > 0 or not row[2].undo then work = work - abandon(row[1], row[2]) end
   end
 end
 
@@ -374,10 +369,10 @@ function db.internal.check_served()
 end
 
 -- clear ends all tickets, and returns what they have taken. Their servers repeat the commands.
-function blocking.clear(is_rollback)
+function blocking.clear()
   local rows, woken = tickets:range(), {}
   for _, row in ipairs(rows) do wake(row[2], woken) end
-  abandon_all(rows, math.huge, is_rollback)
+  abandon_all(rows, math.huge)
   for _, map in ipairs { ready, holders, mortal } do map:remove(room.ALL) end
   serving:set(nil)
   waiters.arm()

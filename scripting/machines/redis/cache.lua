@@ -74,37 +74,24 @@ function cache.load(text)
   return name
 end
 
--- forget_places leaves the state of version 4, which dropped scripts in the order of the queue alone.
-function cache.forget_places()
+local function forget_places()
   places:remove(room.ALL)
   added:set(nil)
 end
 
--- find_places takes over from version 4.
+-- find_places takes over from version 4, which dropped scripts in the order of the queue alone.
 function cache.find_places()
-  cache.forget_places()
+  forget_places()
   for number, name in queue:pairs() do
     places:set(name, number)
     added:set(number)
   end
 end
 
-local function forget_cached()
-  cache.forget_places()
-  cached:remove(room.ALL)
-  queue:remove(room.ALL)
-  bytes:set(nil)
-end
-
 function cache.flush()
-  loaded:remove(room.ALL)
-  forget_cached()
-end
-
--- hand_back gives the scripts of EVAL to version 3, which has only one map.
-function cache.hand_back()
-  for name, text in cached:pairs() do store(name, text) end
-  forget_cached()
+  forget_places()
+  for _, map in ipairs { loaded, cached, queue } do map:remove(room.ALL) end
+  bytes:set(nil)
 end
 
 return cache

@@ -67,8 +67,7 @@ return {
   commands = db.commands,
   queries = db.queries,
   internal = db.internal,
-  migrate = versions.migrate,
-  rollback = versions.rollback,
+  migrations = versions,
 
   invariant = function()
     blocking.check()

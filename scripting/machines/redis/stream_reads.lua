@@ -227,21 +227,6 @@ blocking.ways.group = {
     g.row.returned = returned
     groups.save(g)
   end,
-
-  -- Version 2 cannot deliver them again, so the consumer reads them as its pending entries.
-  keep = function(note, served)
-    local g, untouched = rewind(note, served)
-    if not g then return nil end
-    groups.see(g, note.consumer)
-    for _, id in ipairs(untouched) do groups.assign(g, id, note.consumer, ctx.time(), 1) end
-    local earlier = groups.select(g, note.consumer, { from = ids.MIN, to = untouched[1], open = "to" })
-    earlier.reverse, earlier.limit = true, 1
-    local after = g.pending:keys(earlier)[1]
-    return {
-      "group", note.group, note.consumer, "count", tostring(#untouched),
-      "streams", g.stream.key, after and ids.text(groups.untag(g, after)) or "0",
-    }
-  end,
 }
 
 local function xread(args) return read(args, false) end

@@ -6,13 +6,7 @@
 local blocking, cache, names = require "blocking", require "cache", require "names"
 local rows = names.rows
 
-local versions = {}
-
-function versions.migrate(from)
-  if from >= 5 then return end
-  if from < 3 then blocking.clear() end -- a rollback may have skipped its function
-  cache.find_places()
-  if from > 1 then return end
+local function rename_marked()
   local marked = rows:keys(names.MARK)
   for i, key in ipairs(marked) do rows:rename(key, i) end -- a new name may be an old one
   for i, key in ipairs(marked) do
@@ -22,16 +16,19 @@ function versions.migrate(from)
   end
 end
 
-function versions.rollback(to)
-  if to < 5 then cache.forget_places() end
-  if to < 4 then cache.hand_back() end
-  if to < 3 then blocking.clear(true) end
-  if to > 1 then return end
-  for name, value in rows:pairs() do
-    if name >= names.MARK or type(value) == "number" or type(value) == "table" and value[2] then
-      fail("refused", "version 1 can take over only strings of database 0, and there are other keys")
-    end
-  end
-end
-
-return versions
+-- A rollback that skipped its function may have left tickets, and places in the cache.
+return {
+  { name = "start", since = 1 },
+  { name = "databases", since = 2, migrate = rename_marked, rollback = false,
+    discards = { "keys", "fields", "items", "members", "scores" } },
+  { name = "tickets", since = 3, migrate = blocking.clear, rollback = false,
+    discards = {
+      "blocked", "blocked_expiry", "blocked_holders", "blocked_late", "blocked_places",
+      "blocked_readers", "blocked_ready", "blocked_replies", "blocked_timer", "@timers",
+      -- What the tickets have taken goes back.
+      "keys", "items", "scores", "texts", "stream_consumers", "stream_groups", "stream_pending",
+      "deletions", "flushed", "due", "due_since", "due_timer", "sums",
+    } },
+  { name = "cache", since = 5, migrate = cache.find_places, rollback = false,
+    discards = { "cached_added", "cached_places" } },
+}

@@ -15,6 +15,7 @@ return { name = "nulls", version = 1,
   },
   queries = { get = json.with_nulls(function(id) return users:get(id) end) },
   internal = { later = json.with_nulls(function(id, v) patch(id, v) end) },
-  convert = { users = json.with_nulls(function(_, row) return row end) },
+  migrations = { { name = "m", rollback = false,
+    convert = { users = json.with_nulls(function(_, row) return row end) } } },
   routes = { ["PUT /users"] = json.with_nulls(function(r) patch(1, json.decode(r.body)) end) },
 }

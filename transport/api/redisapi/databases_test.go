@@ -43,8 +43,8 @@ func TestRollbackTakesTheDatabasesAway(t *testing.T) {
 		"config get notify*":       "*2 $22 notify-keyspace-events $0",
 		"select 0; set k 1; del k": "+OK +OK :1",
 	} {
-		with(t, firstRedis(t), scripting.NewestLanguage, func(n *node) {
-			n.push(scripting.NewestRedis())
+		with(t, firstRedis(t), 12, func(n *node) {
+			n.push(fifthRedis())
 			c := n.dial()
 			c.say("select 1; get k", "+OK $-1")
 			n.replace(scripting.EncodeRollback)

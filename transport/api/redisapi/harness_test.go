@@ -108,6 +108,9 @@ func firstRedis(t *testing.T) scripting.Source {
 // secondRedis returns version 2, as release 0.3 has it.
 func secondRedis(t *testing.T) scripting.Source { return packedRedis(t, "testdata/redis2.lua.gz") }
 
+// fifthRedis is the last version that can be rolled back to the earlier ones.
+func fifthRedis() scripting.Source { return scripting.BuiltInFor(scripting.NewestRedis(), 12) }
+
 func packedRedis(t *testing.T, path string) scripting.Source {
 	packed, err := os.ReadFile(path)
 	if err != nil {

@@ -247,7 +247,7 @@ func TestPushAndRollbackKeepBlockedClients(t *testing.T) {
 		other, stop := n.startRemote()
 		defer stop()
 		c, early := n.dial(), n.blocked("blpop early 0")
-		n.push(scripting.NewestRedis())
+		n.push(fifthRedis())
 		p := n.blocked("blpop l 0")
 		c.say("rpush early a; rpush l b; llen l", ":1 :1 :0")
 		early.hear(time.Second, "*2 $5 early $1 a")
@@ -267,24 +267,6 @@ func TestPushAndRollbackKeepBlockedClients(t *testing.T) {
 		c.say("rpush l d", ":1")
 		p.hear(time.Second, "*2 $1 l $1 d")
 	})
-}
-
-func TestRollbackLosesNoEntryThatIsOnItsWay(t *testing.T) {
-	for _, option := range []string{"count 1", "noack"} {
-		withSecondRedis(t, func(n *node) {
-			n.push(scripting.NewestRedis())
-			other, stop := n.startRemote()
-			defer stop()
-			c := n.dial()
-			c.say("xgroup create s g $ mkstream; xadd s 0-1 f old; xreadgroup group g ann streams s >", "…")
-			ann := other.blocked("xreadgroup group g ann " + option + " block 0 streams s >")
-			other.isCut.Store(true)
-			c.say("xadd s 1 f v; xadd s 2 f v; xreadgroup group g bo streams s >", "… $3 2-0 *2 $1 f $1 v")
-			n.replace(scripting.EncodeRollback)
-			other.isCut.Store(false)
-			ann.hear(time.Second, firstEntry)
-		})
-	}
 }
 
 func TestOnlyWritesThatMayWakeCallTheMachineTwice(t *testing.T) {
@@ -308,7 +290,7 @@ func TestOnlyWritesThatMayWakeCallTheMachineTwice(t *testing.T) {
 
 func TestUnblockedClientTakesNoLaterJob(t *testing.T) {
 	withSecondRedis(t, func(n *node) {
-		n.push(scripting.NewestRedis())
+		n.push(fifthRedis())
 		c := n.dial()
 		for id := 2; id < 30; id++ {
 			p := n.blocked("blpop q 0")
@@ -328,7 +310,7 @@ func (d describedOnce) Describe() core.Description { return d.description }
 
 func TestScriptThatIsPushedAgainServesBlockedClients(t *testing.T) {
 	withSecondRedis(t, func(n *node) {
-		n.push(scripting.NewestRedis())
+		n.push(fifthRedis())
 		kept, err := api.Describe(n.t.Context(), n)
 		if err != nil {
 			n.t.Fatal(err)
@@ -342,7 +324,7 @@ func TestScriptThatIsPushedAgainServesBlockedClients(t *testing.T) {
 		defer other.server.Drain(n.t.Context())
 		c := other.dial()
 		c.say("rpush l a", ":1")
-		n.push(scripting.NewestRedis())
+		n.push(fifthRedis())
 		reader := other.blocked("xread block 0 streams s $")
 		c.say("xadd s 1 f v; xdel s 1", "$3 1-0 :1")
 		reader.hear(time.Second, firstEntry)

@@ -38,7 +38,7 @@ func New(s program.Streams) *cli.Command {
 			"and 0 if there are only warnings, or 1 with --strict. A note names lines that version 13\n" +
 			"of the language has given another meaning, and does not fail the check. The comment\n" +
 			"-- tidelock: ignore NAME, with the name in brackets, exempts that line or the next, and\n" +
-			"-- tidelock: ignore-file exempts a whole file.\n\n" +
+			"-- tidelock: ignore-file exempts a whole file. The last lines have the ids of migrations.\n\n" +
 			"  tidelock check bank.lua\n" +
 			"  tidelock check bank.lua --strict\n" +
 			"  tidelock check bank.lua --language 5\n" +
@@ -57,11 +57,11 @@ func New(s program.Streams) *cli.Command {
 	}
 }
 
-// finding is an error, a warning or a note in JSON.
+// finding is an error, a warning, a note or the id of a migration in JSON.
 type finding struct {
 	File     string `json:"file"`
 	Line     int    `json:"line,omitempty"` // 0: the whole file
-	Severity string `json:"severity"`       // error, warning or note
+	Severity string `json:"severity"`       // error, warning, note or migration
 	Message  string `json:"message"`
 	Name     string `json:"name,omitempty"` // of the rule; empty if the script does not load
 }
@@ -82,7 +82,7 @@ func run(o Options) error {
 	for _, f := range notesOf(src, o.Language, found) {
 		list = append(list, o.findingOf(f, "note"))
 	}
-	if err := report(o, list); err != nil {
+	if err := report(o, append(list, o.idsOf(src)...)); err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(list, func(f finding) bool { return f.Severity == "error" }); i >= 0 {
@@ -95,6 +95,21 @@ func run(o Options) error {
 		return exit.Reported(errors.New("check"))
 	}
 	return nil
+}
+
+// idsOf returns the ids of the migrations of a script that are not retired.
+func (o Options) idsOf(src scripting.Source) (ids []finding) {
+	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: o.Language})
+	if err != nil {
+		return nil // it is among the findings
+	}
+	defer m.Close()
+	for _, one := range m.Migrations() {
+		if one.ID != "" && !one.IsRetired {
+			ids = append(ids, finding{File: o.Script, Severity: "migration", Message: one.ID})
+		}
+	}
+	return ids
 }
 
 // notedLanguage is the version of the language whose changes the notes name.
@@ -135,9 +150,12 @@ func report(o Options, list []finding) error {
 		if f.Severity != "error" {
 			location += ": " + f.Severity
 		}
-		if _, err := quote.Fprintf(o.Out, "%s: %s\n", location,
-			strings.ReplaceAll(f.Message, "\n", " ")); err != nil {
-			return err
+		head := location + ": "
+		for line := range strings.SplitSeq(f.Message, "\n  ") { // an example keeps its lines
+			_, err := quote.Fprintf(o.Out, "%s%s\n", head, strings.ReplaceAll(line, "\n", " "))
+			if head = "  "; err != nil {
+				return err
+			}
 		}
 	}
 	if noted != nil {

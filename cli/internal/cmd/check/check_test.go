@@ -50,6 +50,16 @@ func TestCheck(t *testing.T) {
 			`[{"file":"testdata/warned.lua","line":1,"severity":"warning",` +
 				`"message":"no command or query uses the collection 'unused'",` +
 				`"name":"unused-collection"}]` + "\n", ""},
+		{[]string{"testdata/listed.lua", "--strict"}, exit.OK,
+			"testdata/listed.lua: migration: carts@03b2fbbaa11b\n", ""},
+		{[]string{"testdata/unlisted.lua"}, exit.Refused, `testdata/unlisted.lua:3: migrate, convert ` +
+			`and rollback now belong to a migration
+  If version 7 runs, delete the work that it has done, and move only new work into the list:
+    migrations = {
+      { name = "start", since = 7 },
+      { name = "v8", migrate = function() … end, rollback = function() … end },
+    },
+`, ""},
 		{[]string{"testdata/lines.lua"}, exit.Refused, "testdata/lines.lua:1: two lines\n", ""},
 		{[]string{"testdata/late.lua"}, exit.OK, "testdata/late.lua:3: warning: require within a " +
 			"function; call it at the top of the file, and keep what it returns in a local " +

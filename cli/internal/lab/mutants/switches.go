@@ -39,6 +39,7 @@ var switchTests = map[string]struct {
 	},
 	"StrictEscapes": {early: "TestEscapesThatGiveOtherBytesAreRefused"},
 	"DottedModules": {early: "TestModulesOfOtherAuthorsLoad"},
+	"Migrations":    {early: "TestOldFieldsLoadUpToVersion12"},
 	"KeptNulls":     {late: "TestRewrittenRowKeepsItsNulls"},
 }
 
