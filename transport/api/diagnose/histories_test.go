@@ -213,7 +213,7 @@ func TestSwappedTransportIsBlamedAlone(t *testing.T) {
 	for name, s := range map[string]scenario{
 		"one node": {
 			func(w []Node) []Node { return run(w, "tcp", "tcp", "grpc") }, "error wrong_transport",
-			[]string{"restart node 3 with --transport tcp,"}, []string{"recover"},
+			[]string{"restart node 3 with --transport tcp"}, []string{"recover"},
 		},
 		"no leader is left": {
 			func(w []Node) []Node {
@@ -254,7 +254,7 @@ func TestMixtureOfTransportsIsAWarningOnceItLasts(t *testing.T) {
 			func(w []Node) []Node {
 				mix(w, mixedFor)[1].Status.Dials = nil
 				return w
-			}, "error wrong_transport", []string{"restart node 3 with --transport tcp,"}, nil,
+			}, "error wrong_transport", []string{"restart node 3 with --transport tcp"}, nil,
 		},
 	} {
 		t.Run(name, s.check)

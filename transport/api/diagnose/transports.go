@@ -45,8 +45,11 @@ func (r *Replica) transports() []string {
 // runTransports returns the act of restarting a node with some transports. It has no flags, because
 // only the operator knows the ports and the TLS of a new transport.
 func runTransports(r *Replica, names []string) Step {
-	return do(actReconfigure, "restart node %d with --transport %s, and with one --listen address "+
-		"for each transport", r.ID, strings.Join(names, ",")).at(r.ID)
+	s := do(actReconfigure, "restart node %d with --transport %s", r.ID, strings.Join(names, ","))
+	if len(names) > 1 {
+		s.Text += ", and with one --listen address for each transport"
+	}
+	return s.at(r.ID)
 }
 
 // usesTCP reports whether a transport is known to listen on the TCP port of a member's address. A
