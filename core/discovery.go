@@ -87,6 +87,8 @@ type DiscoveredNode struct {
 	Error   string `json:"error,omitempty"` // why nothing answers; the fields from State on are empty
 	// TLSFailed says that a missing or wrong shared certificate explains Error.
 	TLSFailed bool `json:"tls_failed,omitempty"`
+	// LookupPending says that the cause of Error is a name server that has not answered yet.
+	LookupPending bool `json:"lookup_pending,omitempty"`
 
 	State   string    `json:"state,omitempty"`   // such as DiscoveryWaiting
 	Cluster string    `json:"cluster,omitempty"` // the name of its cluster

@@ -124,7 +124,7 @@ func (s *site) connectDesk() {
 		mkdir "$0/etc" "$0/mnt" "$0/mnt/backups"
 		mount --rbind /etc "$0/etc"
 		ip link set lo up
-		ip link add br0 up type bridge
+		ip link add br0 up address 02:00:00:00:00:01 type bridge # or a new host may change it
 		for ip in %s %s %s; do ip address add $ip/24 dev br0; done`,
 		deskIP, firstNameServer, secondNameServer), s.dir)
 	if output, err := setUp.CombinedOutput(); err != nil {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -126,5 +128,25 @@ func TestAnIDThatTwoProcessesClaimIsNotFound(t *testing.T) {
 	s.nodes[5].isReachable, s.nodes[6].History = false, 8
 	if found := membersIn(s, s.nodes[0].description); len(found) != 1 || found[2] != s.nodes[2] {
 		t.Errorf("got %v, want only node 2", found)
+	}
+}
+
+func TestRestoreOutlastsALostDNSPacket(t *testing.T) {
+	for isPending, want := range map[bool]error{true: nil, false: ErrNotReady} {
+		synctest.Test(t, func(t *testing.T) {
+			r, began := Restore{config: RestoreConfig{Report: func(string) {}}}, time.Now()
+			err := r.retry(t.Context(), patience, func() error {
+				s := waitingNodes(3)
+				if time.Since(began) < 2*patience {
+					failure := core.DiscoveredNode{Address: "x:9000", Error: "no", LookupPending: isPending}
+					s.nodes[1].Seen = append(s.nodes[1].Seen, failure)
+				}
+				_, err := chooseFounder(s, "tidelock")
+				return err
+			})
+			if !errors.Is(err, want) {
+				t.Errorf("with a pending lookup %v: got %v, want %v", isPending, err, want)
+			}
+		})
 	}
 }

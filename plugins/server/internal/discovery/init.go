@@ -20,6 +20,18 @@ import (
 // patience is how long Init waits for nodes that are just starting, before it refuses.
 const patience = 5 * time.Second
 
+// errSlowLookup is in the error for a node that waits for a name server.
+var errSlowLookup = errors.New("check its name servers")
+
+// limitAfter returns how long nodes are awaited, after an error within a limit. A resolver asks
+// again only after 5 s, so patience does not outlast one lost packet.
+func limitAfter(err error, limit time.Duration) time.Duration {
+	if errors.Is(err, errSlowLookup) {
+		return max(limit, lookupTime+patience)
+	}
+	return limit
+}
+
 // Errors of Init. The texts of the returned errors say more, after these words, which init of 0.9
 // matches.
 var (
@@ -71,16 +83,17 @@ func Init(ctx context.Context, c InitConfig) ([]core.DiscoveredNode, error) {
 	return awaitFormed(ctx, client, from, founder)
 }
 
-// awaitFounder surveys the nodes until they are ready, for at most patience.
+// awaitFounder surveys the nodes until they are ready, or limitAfter has passed.
 func awaitFounder(
 	ctx context.Context, client *client, c InitConfig,
 ) (from search, s *survey, founder *node, err error) {
-	for began := time.Now(); ; {
+	for began, limit := time.Now(), patience; ; {
 		if from, err = c.search(ctx, client); err == nil {
 			s = client.survey(ctx, from)
 			founder, err = chooseFounder(s, from.cluster)
 		}
-		if !errors.Is(err, ErrNotReady) || time.Since(began) >= patience ||
+		limit = limitAfter(err, limit)
+		if !errors.Is(err, ErrNotReady) || time.Since(began) >= limit ||
 			sleep.For(ctx, waitPeriod) != nil {
 			return from, s, founder, err
 		}
@@ -217,6 +230,10 @@ func pathChanged(address string) error {
 
 // silence returns the error for an address that does not answer.
 func silence(asker string, failure core.DiscoveredNode) error {
+	if failure.LookupPending {
+		return fmt.Errorf("%w: %s does not answer%s (%s); %w", ErrNotReady, failure.Address, asker,
+			failure.Error, errSlowLookup)
+	}
 	if wire.HasFailedTLS(failure) {
 		return fmt.Errorf("%w: %s does not answer%s (%s). Give all nodes, and this command, the same "+
 			"shared certificate and CA", ErrNotReady, failure.Address, asker, failure.Error)

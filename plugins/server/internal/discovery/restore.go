@@ -229,11 +229,12 @@ func (r *Restore) describeLocal(ctx context.Context) (*description, error) {
 	return r.client.describe(ctx, r.config.Local, describeRequest{})
 }
 
-// retry repeats try while it returns ErrNotReady, for at most limit. It reports the reasons of
+// retry repeats try while it returns ErrNotReady, up to limitAfter. It reports the reasons of
 // waits that last longer than a start takes.
 func (r *Restore) retry(ctx context.Context, limit time.Duration, try func() error) error {
 	for began := time.Now(); ; {
 		err := try()
+		limit = limitAfter(err, limit)
 		if !errors.Is(err, ErrNotReady) || time.Since(began) >= limit {
 			return err
 		}

@@ -156,8 +156,11 @@ func (s *surveyor) result() *survey {
 	r := survey{named: s.named}
 	fail := func(address string, err error) {
 		_, isTLS := errors.AsType[tlsError](err)
-		r.failures = append(r.failures,
-			core.DiscoveredNode{Address: clip(address), Error: clip(err.Error()), TLSFailed: isTLS})
+		lookup, isLookup := errors.AsType[*net.DNSError](err)
+		r.failures = append(r.failures, core.DiscoveredNode{
+			Address: clip(address), Error: clip(err.Error()), TLSFailed: isTLS,
+			LookupPending: isLookup && lookup.IsTimeout,
+		})
 	}
 	for _, address := range slices.Sorted(maps.Keys(s.answers)) {
 		a := s.answers[address]
