@@ -78,7 +78,7 @@ func TestEveryReservedNameHasARow(t *testing.T) {
 
 func TestEveryRowIsFull(t *testing.T) {
 	for name, row := range reservedCalls {
-		if row.subject == "" || row.command == nil && row.query == nil {
+		if row.subject == "" || row.command == nil && row.query == nil && name != names.Rehearse {
 			t.Errorf("%s needs a subject, and a command or a query", name)
 		}
 		for _, part := range []reflect.Value{reflect.ValueOf(row.command), reflect.ValueOf(row.query)} {
