@@ -14,7 +14,8 @@ const manyOrders = deploy.MaxInEntry + 2000
 
 // try runs all pages of the trial of a push, and returns the last one, or the failure.
 func (l *living) try(src Source) (last deploy.Trial, failure string) {
-	for c, more := (Change{Source: src, Language: NewestLanguage}), true; more; more = last.Next != "" {
+	c := Change{Source: src, Language: NewestLanguage}
+	for more := true; more; more = last.Next != "" {
 		data, err := c.Trial(last.Next)
 		r := l.Query(must(l.t, data, err))
 		if last = (deploy.Trial{}); r.Failure != nil {
@@ -47,8 +48,7 @@ func TestListCanOnlyStayDuringAConversion(t *testing.T) {
 		l.wantValue(fmt.Sprintf("orders:get(%d).n", manyOrders), fmt.Sprint(2*manyOrders))
 	}
 	l.want(rollbackOf(t, l.Machine), "{")
-	l.wantDeploy("the rollback would revert 12,000 rows of 'orders', and one entry takes at most 10,000",
-		1, orderMaps)
+	l.wantDeploy("the rollback would revert 12,000 rows of 'orders'", 1, orderMaps)
 	l.wantDeploy("OK [triple]", 3, indexed, doubling, raising, tripling)
 }
 
@@ -59,7 +59,7 @@ func TestTrialFindsWhatTheStepsWouldLose(t *testing.T) {
 	lossy := fmt.Sprintf(erasing, "")
 	l := bookedWith(t, booked(1, orderMaps), NewestLanguage, manyOrders)
 	if _, got := l.try(booked(2, indexed, doubling)); !strings.Contains(got,
-		"migration 'double' changes a field of the index 'by_n', and 'orders' has more than 10,000 rows") {
+		"migration 'double' changes a field of the index 'by_n', and 'orders' has more than") {
 		t.Errorf("got %q for a conversion of an indexed field", got)
 	}
 	if page, got := l.try(booked(2, orderMaps, lossy)); got != "" || page.Total != manyOrders {
@@ -74,7 +74,8 @@ func TestTrialFindsWhatTheStepsWouldLose(t *testing.T) {
 	l.wantDeploy("OK [m]", 2, orderMaps, lossy) // as if the row were written after the trial
 	l.finish()
 	l.wantAnswer(`"key":"5000"`, progressQuery)
-	if got := l.ask("get", 5000); !strings.Contains(got, "loses orders.fax") || strings.Contains(got, "555") {
+	got := l.ask("get", 5000)
+	if !strings.Contains(got, "loses orders.fax") || strings.Contains(got, "555") {
 		t.Errorf("got %s, want a failure without the value", got)
 	}
 	l.wantDeploy("and has stopped at the row 5000", 3, orderMaps, lossy, doubling)

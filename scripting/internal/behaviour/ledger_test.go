@@ -144,9 +144,11 @@ func TestListsMustAgree(t *testing.T) {
 	l.wantDeploy("OK", 3, rate+"2", scaling, raising)
 	first := l.retired(0)
 	l.wantDeploy("refused: migration 'double' differs from the one that this machine has applied (it "+
-		"uses RATE, which has changed)\n  restore it, or replace it by "+first, 4, rate+"4", scaling, raising)
-	l.wantDeploy("has applied 'raise' after 'double', but the script has 'triple' there\n  put 'raise' "+
-		"before 'triple', or first run: tidelock script rollback --to 2", 4, orderMaps, first, tripling)
+		"uses RATE, which has changed)\n  restore it, or replace it by "+first,
+		4, rate+"4", scaling, raising)
+	l.wantDeploy("has applied 'raise' after 'double', but the script has 'triple' there\n"+
+		"  put 'raise' before 'triple', or first run: tidelock script rollback --to 2",
+		4, orderMaps, first, tripling)
 	l.wantDeploy("has applied 'double' first, but the script lacks it\n  add "+first, 4, orderMaps)
 	l.wantDeploy("has not applied 'old', which is retired", 4, orderMaps, first, raising,
 		`"old@0123456789ab"`)
@@ -173,7 +175,9 @@ func TestNoLossWithoutAName(t *testing.T) {
 	    orders:expire(2, 9e12) total:set(5) other:set("timer", timer.at(9e12, "ring"))
 	  end`
 	const ifUsed, same = "function() if orders:len() > 0 then ", "function(o) return o end"
-	oneWay := func(body string) string { return "rollback = false, migrate = " + ifUsed + body + " end end" }
+	oneWay := func(body string) string {
+		return "rollback = false, migrate = " + ifUsed + body + " end end"
+	}
 	idle := func(body string) string {
 		return "rollback = function() end, migrate = " + ifUsed + body + " end end"
 	}
@@ -184,7 +188,8 @@ func TestNoLossWithoutAName(t *testing.T) {
 		{noFax + ", revert = { orders = " + same + " }", "orders.to", "loses orders.to.fax in 1 row"},
 		{"convert = { orders = function(o) o.x = 1 return o end }, revert = { orders = " + same + " }",
 			"orders.x", "the reverse of 'm' leaves orders.x in 3 rows\n  correct it, or write rollback"},
-		{oneWay("orders:set(3, { n = 4 })"), "orders.n", "loses orders.n in 1 row; in the row 3, 3 becomes 4"},
+		{oneWay("orders:set(3, { n = 4 })"), "orders.n",
+			"loses orders.n in 1 row; in the row 3, 3 becomes 4"},
 		{oneWay("orders:delete(3)"), "orders", "loses 1 row in 'orders'"},
 		{oneWay("local o = orders:get(1) orders:delete(1) orders:set(1, o)"), "lines",
 			"loses 1 row in 'lines'"},
@@ -253,7 +258,9 @@ func TestCollectionWithDataStaysDeclared(t *testing.T) {
 
 func TestMigrationMakesNoDataOfItsOwn(t *testing.T) {
 	l := bookedWith(t, booked(1, orderMaps), NewestLanguage, 3)
-	for body, want := range map[string]string{"other:set(1, 1)": "rows", `timer.at(1, "ring")`: "timers"} {
+	for body, want := range map[string]string{
+		"other:set(1, 1)": "rows", `timer.at(1, "ring")`: "timers",
+	} {
 		l.wantDeploy("migration 'm' adds "+want+" to an empty machine", 2, orderMaps,
 			`{ name = "m", rollback = false, migrate = function() `+body+" end }")
 	}

@@ -132,7 +132,7 @@ func (c *Change) finish(had []string, mark int, seed []byte) *core.Failure {
 		return f
 	}
 	for i, x := range s.Collections {
-		if _, isSet := space.Live().Get(i, s.Single); x.Single && !isSet && !slices.Contains(had, x.Name) {
+		if x.Single && space.Live().Len(i) == 0 && !slices.Contains(had, x.Name) {
 			space.Set(i, s.Single, x.Initial)
 		}
 	}
@@ -204,9 +204,8 @@ func (c *Change) applied() []script.Migration  { return c.Next.Migrations[c.has:
 
 // HasWork reports whether Run calls a function of a migration.
 func (c *Change) HasWork() bool {
-	return slices.ContainsFunc(slices.Concat(c.reversed(), c.applied()), func(m script.Migration) bool {
-		return m.Migrates || len(m.Converts) > 0
-	})
+	hasFunctions := func(m script.Migration) bool { return m.Migrates || len(m.Converts) > 0 }
+	return slices.ContainsFunc(slices.Concat(c.reversed(), c.applied()), hasFunctions)
 }
 
 // bound applies the bound of the entry to the calls of s, until restore is called.

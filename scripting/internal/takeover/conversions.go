@@ -85,10 +85,10 @@ func (p *pass) rewrite(number int, choose func(key string) bool) *core.Failure {
 	failure := p.judge(func() (f *core.Failure) {
 		steps := mapCalls * s.Limits().Steps
 		script.WalkUntil(func() bool { return f != nil }, live, keys, func(row state.Pair) {
-			if f != nil || isOwnerDeleted(live, deleted, row.Key) || !choose(row.Key) {
+			row.Val, _ = live.Get(number, script.Raw(row.Key))
+			if f != nil || row.Val == "" || isOwnerDeleted(live, deleted, row.Key) || !choose(row.Key) {
 				return
 			}
-			row.Val, _ = live.Get(number, script.Raw(row.Key))
 			var val string
 			if val, f = p.stepRow(number, row, &losses); f != nil {
 				return

@@ -44,7 +44,7 @@ func (c *Change) dropCollections() *core.Failure {
 	return nil
 }
 
-// checkKept refuses to drop a collection of the running script that has data, or its times of expiry.
+// checkKept refuses to drop a running collection that has data, or its times of expiry.
 func (c *Change) checkKept(number int, discards script.Discards) *core.Failure {
 	was, live, version := &c.Old.Collections[number], c.space.Live(), c.Next.Version
 	next := c.Next.Number(was.Name)
@@ -71,6 +71,6 @@ func (c *Change) checkKept(number int, discards script.Discards) *core.Failure {
 	case !was.Single:
 		has = english.Plural(live.Len(number), "row", "")
 	}
-	return refuse(fmt.Sprintf("version %d does not declare '%s', which has %s", version, was.Name, has),
-		fmt.Sprintf("declare it, or add a migration with discards = { %q }", was.Name))
+	return refuse(fmt.Sprintf("version %d does not declare '%s', which has %s", version, was.Name,
+		has), fmt.Sprintf("declare it, or add a migration with discards = { %q }", was.Name))
 }

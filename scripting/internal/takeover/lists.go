@@ -15,8 +15,9 @@ import (
 
 // Resolve compares the two lists, and so decides which migrations Run reverses and applies.
 func (c *Change) Resolve(v *state.View) (f *core.Failure) {
+	isReplay := c.Target == nil && c.Next.Version == c.Old.Version // of the running version
 	switch {
-	case c.Next.HasOldFields() && !c.IsRollback && c.Next.Version != c.Old.Version:
+	case c.Next.HasOldFields() && !c.IsRollback && !isReplay:
 		return refuse("migrate, convert and rollback now belong to a migration",
 			"push the script in the newest language, which prints their new form")
 	case c.HasNoLedger, c.Next.IsFirst:
@@ -87,8 +88,8 @@ func (c *Change) resolveRollback() *core.Failure {
 	if c.has == len(c.Next.Migrations) {
 		return nil
 	}
-	return refuse(fmt.Sprintf("version %d needs migration '%s', which this machine has not applied in "+
-		"that form", target, c.Next.Migrations[c.has].Name),
+	return refuse(fmt.Sprintf("version %d needs migration '%s', which this machine has not applied "+
+		"in that form", target, c.Next.Migrations[c.has].Name),
 		"go back to an earlier version, or push a mended one")
 }
 

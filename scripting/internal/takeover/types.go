@@ -89,7 +89,8 @@ func (c *Change) checkTypes(mark int) *core.Failure {
 		return refuse(t.describeMisfits(), c.mend())
 	}
 	for _, name := range c.converted {
-		if n := s.Number(name); n >= 0 && s.Collections[n].IsChecked && !slices.Contains(s.Fitting, name) {
+		n := s.Number(name)
+		if n >= 0 && s.Collections[n].IsChecked && !slices.Contains(s.Fitting, name) {
 			s.Fitting = append(s.Fitting, name)
 		}
 	}
@@ -123,8 +124,8 @@ func (c *Change) checkWritten(t *rowChecker, j *beforeMark) {
 }
 
 // checkSmallMaps checks the checked maps up to the first with misfits. Commands wait meanwhile, so
-// it takes the smallest first, and stops after maxSteps. It sets Fitting of the script. read returns
-// a row as the script reads it.
+// it takes the smallest first, and stops after maxSteps. It sets Fitting of the script. read
+// returns a row as the script reads it.
 func (t *rowChecker) checkSmallMaps(
 	read func(number int, p state.Pair) (string, *core.Failure),
 ) *core.Failure {

@@ -43,8 +43,8 @@ func needsInvariant(c *takeover.Change) bool {
 	return c.Next.Has(script.Invariant) && (c.IsRollback || c.HasWork())
 }
 
-// JudgeInvariant answers names.Invariant for a change in an entry. timers has the events and timers,
-// and may be nil. The interpreters of the change are of no use afterwards.
+// JudgeInvariant answers names.Invariant for a change in an entry. timers has the events and
+// timers, and may be nil. The interpreters of the change are of no use afterwards.
 func JudgeInvariant(
 	change *takeover.Change, rows, timers *state.View, e core.Entry, isAbandoned func() bool,
 ) (verdict deploy.Verdict) {

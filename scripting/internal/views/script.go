@@ -58,10 +58,12 @@ func (v *View) keptSource(a *requests.Arguments) core.Result {
 func describeKept(e installed.Past) deploy.Kept {
 	sum := sha256.Sum256(e.Text)
 	kept := deploy.Kept{
-		Version: e.Version, Hash: hex.EncodeToString(sum[:]), Index: uint64(e.Index), Language: e.Language,
+		Version: e.Version, Hash: hex.EncodeToString(sum[:]), Index: uint64(e.Index),
+		Language: e.Language,
 	}
 	for _, l := range e.Libraries {
-		kept.Libraries = append(kept.Libraries, deploy.Library{Name: l.Name, Version: l.Version, Hash: l.Hash})
+		kept.Libraries = append(kept.Libraries,
+			deploy.Library{Name: l.Name, Version: l.Version, Hash: l.Hash})
 	}
 	return kept
 }
