@@ -180,10 +180,9 @@ func restoreOne(c *cli.Context, o connect.Options, at source.Request) error {
 		if err != nil {
 			return nil, err
 		}
-		if census, err := to.Survey(ctx); err == nil && census.Directory != nil { // it is restored anyway
-			warnOfScript(ctx, o, census, m, meta.Name, connect.HintSuffix(c, o.OfCluster()))
-		} else if err != nil && m.Like != "" {
-			quote.Fprintf(o.Err, "warning: the script was not compared with the template's: %v\n", err)
+		if m.Like != "" {
+			quote.Fprintf(o.Err, "machine %s runs the script of the backup. If its template %s has had a "+
+				"push since, repeat that, first with --plan\n", m.Name, m.Like)
 		}
 		quote.Fprintf(o.Err, "%s\n", datadir.CallsNote)
 		warnOfTime(o.Err, m.Name, meta, m.ResetTime)

@@ -4,57 +4,48 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 )
 
-// origin has the values of the field of undoable that a machine had before the change.
+// origin has the values of undoable.undo that a machine had before the change.
 type origin struct {
-	replaced int64 // in the script that the change replaces
-	previous int64 // in the one before; zero: there is none
-}
-
-// origins has the origin of each machine. Several goroutines may add to it.
-type origins struct {
-	mu sync.Mutex
-	of map[*fleet.Machine]origin
+	replaced int // for the script that the change replaces
+	previous int // for the one before; zero: there is none
 }
 
 // addOrigin adds the script that the change replaces on a machine, or has replaced in an earlier
 // run. Without the latter, the advised rollback could take that machine back too far.
-func (r *rollout) addOrigin(m *fleet.Machine, running answer) {
+func (r *rollout) addOrigin(m *fleet.Machine, running *deploy.Running) {
 	u, ok := r.operation.(undoable)
-	scripts := scriptsOf(running)
-	at := slices.IndexFunc(scripts, func(s answer) bool { return !r.isDone(s) })
+	scripts := keptScripts(m.Name, running)
+	at := slices.IndexFunc(scripts, func(s keptScript) bool { return !r.isDone(s.Kept) })
 	if !ok || at < 0 {
 		return
 	}
-	_, field := u.undo()
-	o := origin{replaced: scripts[at].number(field)}
+	var o origin
+	_, o.replaced = u.undo(scripts[at].Kept)
 	for _, s := range scripts[at:] {
-		if s.number(field) < o.replaced {
-			o.previous = max(o.previous, s.number(field))
+		if _, value := u.undo(s.Kept); value < o.replaced {
+			o.previous = max(o.previous, value)
 		}
 	}
-	r.origins.mu.Lock()
-	defer r.origins.mu.Unlock()
-	if r.origins.of == nil {
-		r.origins.of = map[*fleet.Machine]origin{}
-	}
-	r.origins.of[m] = o
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.origins[m] = o
 }
 
 // baseline returns the version of the last push that has finished, and the highest version that the
 // change replaces. A push may leave machines out. It has not finished if a quarter of the machines
 // lack it, or a template and some other machine, because the templates begin the last wave. For an
 // upgrade, both results are the highest version of the language.
-func (r *rollout) baseline() (base, highest int64) {
-	var all []int64
-	for _, o := range r.origins.of {
+func (r *rollout) baseline() (base, highest int) {
+	var all []int
+	for _, o := range r.origins {
 		all = append(all, o.replaced)
 	}
 	slices.Sort(all)
@@ -65,7 +56,7 @@ func (r *rollout) baseline() (base, highest int64) {
 	if _, isPush := r.operation.(*pushing); !isPush {
 		return highest, highest
 	}
-	for m, o := range r.origins.of {
+	for m, o := range r.origins {
 		if r.fleet.IsTemplate(m) && len(all) > 1 && o.replaced >= all[1] {
 			base = min(base, o.replaced)
 		}
@@ -79,11 +70,11 @@ func (r *rollout) baseline() (base, highest int64) {
 func (r *rollout) findAhead() {
 	base, _ := r.baseline()
 	isKnown := false
-	for m := range r.origins.of {
+	for m := range r.origins {
 		isKnown = isKnown || len(r.callsIn(m, base)) > 0
 	}
 	r.ahead = map[*fleet.Machine]map[function]core.FunctionCalls{}
-	for m, o := range r.origins.of {
+	for m, o := range r.origins {
 		switch {
 		case o.replaced <= base:
 		case isKnown:
@@ -99,8 +90,8 @@ func (r *rollout) findAhead() {
 
 // callsIn returns, as Now, the calls of a machine in its newest script that is not above a version.
 // They are empty unless that script runs or is the one before.
-func (r *rollout) callsIn(m *fleet.Machine, version int64) map[function]core.FunctionCalls {
-	o := r.origins.of[m]
+func (r *rollout) callsIn(m *fleet.Machine, version int) map[function]core.FunctionCalls {
+	o := r.origins[m]
 	calls, isPending := map[function]core.FunctionCalls{}, m.State == fleet.Pending
 	for f, c := range r.healthOf(m).calls {
 		var count core.CallCount
@@ -132,19 +123,13 @@ func (r *rollout) againstBaseline(m *fleet.Machine, h *health) *health {
 	return &rebased
 }
 
-// isOneWay reports whether the push has rewritten data, or its earlier run may have, and no
-// function takes that back.
-func (p *pushing) isOneWay() bool {
-	hasRewritten := p.hasWrites || p.rollout.earlier > 0 && len(p.rewrites) > 0
-	return hasRewritten && !slices.Contains(p.functions, "rollback")
-}
-
-// adviseOnGoingBack prints the rollback to the baseline, unless that would leave rewritten data.
+// adviseOnGoingBack prints the rollback to the baseline, unless a plan has said that there is none.
 func (r *rollout) adviseOnGoingBack(o connect.Options) {
-	if p, ok := r.operation.(*pushing); ok && p.isOneWay() {
-		fmt.Fprintln(o.Err, "this version rewrites data and has no function rollback, so if it is "+
-			"faulty, go forward: push a mended version with the same convert and migrate, and guard its "+
-			"migrate with from, so that the migrated machines skip it")
+	if slices.ContainsFunc(r.planned(r.fleet.Machines), func(c *change) bool {
+		return c.report.Final != ""
+	}) {
+		fmt.Fprintln(o.Err, "this push cannot be rolled back, so if the version is faulty, push a "+
+			"mended one with the same migrations")
 		return
 	}
 	u, ok := r.operation.(undoable)
@@ -152,7 +137,7 @@ func (r *rollout) adviseOnGoingBack(o connect.Options) {
 	if !ok || base == 0 {
 		return
 	}
-	flag, _ := u.undo()
+	flag, _ := u.undo(deploy.Kept{})
 	fmt.Fprintf(o.Err, "to go back, run: tidelock script rollback %s %d --on-machine %s%s%s\n",
 		flag, base, quote.Shell(o.Pattern), fleet.ExceptSuffix(r.except), r.flags)
 	if highest > base {

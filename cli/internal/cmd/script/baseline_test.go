@@ -114,20 +114,18 @@ func TestOneCrashOfAQuietMachineDelaysOneWaveAndIsNamed(t *testing.T) {
 	})
 }
 
-func TestStoppedPushThatHasRewrittenDataAdvisesGoingForward(t *testing.T) {
+func TestStoppedPushThatIsOneWayAdvisesGoingForward(t *testing.T) {
 	with := func(source, fields string) string {
 		return strings.Replace(source, "commands =", fields+" commands =", 1)
 	}
 	for fields, isForward := range map[string]bool{
-		scales:                                true,
-		atLeast2:                              true,
-		scales + "rollback = function() end,": false,
-		"migrate = function() end,":           false,
+		scales:                             false,
+		oneWay(`migrate = function() end`): true,
 	} {
 		withTraffic(t, 6, "", everyTenant, time.Second, func(f tenants) {
 			got := f.deploy(with(shop(2, alwaysCrashes), fields))
 			f.wantReached(got, exit.Unhealthy, 3)
-			if strings.Contains(got.Err, "go forward") != isForward ||
+			if strings.Contains(got.Err, "mended one with the same migrations") != isForward ||
 				strings.Contains(got.Err, "to go back") == isForward {
 				f.t.Errorf("with %s: got %s", fields, got.Err)
 			}

@@ -2,7 +2,6 @@ package script
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 )
 
 func forceFlag() cli.Flag {
@@ -24,43 +24,35 @@ func forceFlag() cli.Flag {
 // source of a file has the name of the file.
 func isBuiltIn(path string, src scripting.Source) bool { return src.Name == path+".lua" }
 
-// versionOf returns the version of a script, if it loads in the newest version of the language.
-func versionOf(src scripting.Source) (version int, ok bool) {
-	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: scripting.NewestLanguage})
-	if err != nil {
-		return 0, false
-	}
-	defer m.Close()
-	return m.Version(), true
+// versionOf returns the version of a built-in script.
+func versionOf(src scripting.Source) int {
+	declared, _ := describe(src, scripting.NewestLanguage) // it loads
+	return declared.Version
 }
 
-// newerVersion returns the newest version of the built-in machine, if an earlier one runs.
-func newerVersion(running answer) (version int, ok bool) {
-	hash, _ := running.hash("hash") // an invalid one has no successor
-	if src, ok := scripting.Successor(hash); ok {
-		return versionOf(src)
-	}
-	return 0, false
+// successorOf returns the newest version of a built-in machine for the hash of an earlier one.
+func successorOf(hash string) (scripting.Source, bool) {
+	sum, _ := parseHash(hash) // an invalid one has no successor
+	return scripting.Successor(sum)
 }
 
 // checkSuccession returns an error if the running script has the name of the built-in machine that
 // replaces it, and is no earlier version of it. It would lose its functions.
-func (c *change) checkSuccession(ctx context.Context, running answer) error {
-	hash, err := c.replaced(ctx, c.src, c.language)
-	if err != nil {
-		return err
-	}
-	_, isEarlier := scripting.Successor(hash)
-	switch {
-	case isEarlier, running != nil && fmt.Sprint(running["name"], ".lua") != c.src.Name:
+func (c *change) checkSuccession(ctx context.Context, running *deploy.Running) error {
+	var hash string
+	if running == nil { // a user who may push, but not read the script, learns it from a trial
+		page, err := c.tryPage(ctx, "")
+		if hash = page.Replaces; err != nil {
+			return c.refused(ctx, err)
+		}
+	} else if hash = running.Hash; running.Name+".lua" != c.next.Name {
 		return nil // the cluster judges one of another name
-	case hash == sha256.Sum256(c.src.Text): // only a user who may read the script learns that
-		_, err := c.running(ctx)
-		return err
 	}
-	return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("the running script "+
-		"is not an earlier version of the built-in %s; if it has that name, --force replaces it",
-		strings.TrimSuffix(c.src.Name, ".lua"))}}
+	if _, isEarlier := successorOf(hash); isEarlier {
+		return nil
+	}
+	return refuse("the running script is not an earlier version of the built-in %s; if it has that "+
+		"name, --force replaces it", strings.TrimSuffix(c.next.Name, ".lua"))
 }
 
 // withRemedy adds what to do to the refusal of another name, and to that of a version if the
@@ -77,17 +69,12 @@ func (s session) withRemedy(ctx context.Context, src scripting.Source, why error
 	if !ok || f.Code != scripting.Version {
 		return why
 	}
-	data, err := scripting.EncodeScript()
-	running, err := s.query(ctx, data, err)
-	if err != nil {
+	builtIn := scripting.NewestKV()
+	running, err := s.running(ctx)
+	if err != nil || running.Hash != hashOf(builtIn) {
 		return why // the refusal matters more
 	}
-	builtIn := scripting.NewestKV()
-	version, _ := versionOf(builtIn)
-	if hash, _ := running.hash("hash"); hash != sha256.Sum256(builtIn.Text) {
-		return why
-	}
 	return &core.Failure{Code: f.Code, Message: fmt.Sprintf("%s. That is the built-in kv: to replace "+
-		"it, set version = %d in %s, whose migrate is then called with %d; or start a new cluster with "+
-		"--script %[3]s", f.Message, version+1, src.Name, version)}
+		"it, set version = %d in %s; or start a new cluster with --script %[3]s", f.Message,
+		versionOf(builtIn)+1, src.Name)}
 }

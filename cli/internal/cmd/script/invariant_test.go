@@ -45,7 +45,7 @@ func (f tenants) wantOnLedger(target, command string, code exit.Code, text strin
 	f.t.Helper()
 	for _, flag := range []string{" --plan", ""} {
 		says, isOnlyInPlan := strings.CutPrefix(text, onlyInPlan)
-		if isOnlyInPlan && flag == "" {
+		if isOnlyInPlan && (flag == "" || target == "t-*") {
 			says = ""
 		}
 		got := f.on(target, strings.Fields(command+flag)...)
@@ -59,16 +59,17 @@ func (f tenants) wantOnLedger(target, command string, code exit.Code, text strin
 
 func TestPushChecksTheInvariantOfALargeMachine(t *testing.T) {
 	const (
-		breaks   = `migrate = function() total:set(0) end,`
-		harmless = `migrate = function() rows:delete(1) total:set(total:get() - 1) end,`
-		mends    = `migrate = function() total:set(2000) end,`
-		outdated = `migrate = function(from) if from < 1 then total:set(0) end end,`
-		doubles  = `convert = { rows = function(row) row.n = 2 return row end },`
-		adds     = `convert = { rows = function(row) row.m = 2 return row end },`
+		discards = `discards = { "rows", "total" }, `
+		doubles  = `convert = { rows = function(row) row.n = 2 return row end }, `
 		doubt    = "invariant is not checked: "
-		fails    = "the invariant fails after migrate: wrong total; nothing has changed; correct " +
-			"migrate, or the rows if they were wrong before; --skip-checks pushes anyway only if"
+		fails    = "wrong total; nothing has changed; correct the migration"
 	)
+	migrating := func(fields, body string) string {
+		return oneWay(discards + fields + `migrate = function() if rows:len() > 0 then ` + body +
+			` end end`)
+	}
+	breaks, idle := migrating("", "total:set(0)"), migrating("", "")
+	harmless := "rows:delete(1) total:set(total:get() - 1)"
 	for name, c := range map[string]struct {
 		fields, flag string
 		code         exit.Code
@@ -76,13 +77,11 @@ func TestPushChecksTheInvariantOfALargeMachine(t *testing.T) {
 	}{
 		"no writes":          {"", "", exit.OK, onlyInPlan + doubt},
 		"harmful migrate":    {breaks, "", exit.Refused, fails},
-		"harmless migrate":   {harmless, "", exit.OK, ""},
-		"outdated migrate":   {outdated, "", exit.OK, ""},
-		"harmless convert":   {adds, "", exit.OK, ""},
-		"migrate mends":      {doubles + mends, "", exit.OK, ""},
-		"migrate mends not":  {doubles + harmless, "", exit.Refused, fails},
+		"harmless migrate":   {migrating("", harmless), "", exit.OK, ""},
+		"migrate mends":      {migrating(doubles, "total:set(2000)"), "", exit.OK, ""},
+		"migrate mends not":  {migrating(doubles, harmless), "", exit.Refused, fails},
 		"skipped":            {breaks, "--skip-checks", exit.OK, doubt},
-		"skipped, no writes": {outdated, "--skip-checks", exit.OK, onlyInPlan + doubt},
+		"skipped, no writes": {idle, "--skip-checks", exit.OK, onlyInPlan + doubt},
 	} {
 		for _, target := range []string{"t-1", "t-*"} {
 			t.Run(name+" on "+target, func(t *testing.T) {
@@ -97,57 +96,24 @@ func TestPushChecksTheInvariantOfALargeMachine(t *testing.T) {
 	}
 }
 
-func TestRefusedRollbackNamesItsFunction(t *testing.T) {
-	const (
-		invariant = `invariant = function() return rows:len() == 0 end,`
-		breaks    = `rollback = function() rows:set("a", 1) end,`
-		advice    = "; the function rollback has run in the plan and may be the cause; try " +
-			"--skip-function --plan first"
-	)
-	for _, target := range []string{"t-1", "t-*"} {
-		for _, versions := range [][]string{{breaks}, {breaks, ""}} {
-			t.Run(fmt.Sprint(len(versions), " back on ", target), func(t *testing.T) {
-				f := tenants{new(connecttest.Fleet), t}
-				f.AddIn(t, "t-1", typedApp(1, "integer", invariant), scripting.NewestLanguage)
-				for i, fields := range versions {
-					f.must(f.push(t.Context(), typedApp(2+i, "integer", fields)))
-				}
-				f.wantOnLedger(target, "rollback --to=1", exit.Refused, advice)
-				got := f.on(target, "rollback", "--to=1", "--skip-function", "--plan")
-				wantText(t, f.must(got)+got.Err, "the data stays as it was converted", 1)
-
-				f.must(f.calls("t-1", "put", "b", "1"))
-				got = f.on(target, "rollback", "--to=1", "--skip-function")
-				if all := got.Out + got.Err; got.Code != exit.Refused || strings.Contains(all, advice) {
-					t.Errorf("without the function: got %+v", got)
-				}
-			})
-		}
-	}
-}
-
 func TestRollbackChecksTheInvariantOfALargeMachine(t *testing.T) {
-	const breaks = `rollback = function() total:set(0) end,`
-	spoil := func(f tenants) { f.must(f.calls("t-1", "spoil")) }
+	lax := strings.Replace(ledger(2, ""), `local sum = 0`, "do return end local sum = 0", 1)
 	for name, c := range map[string]struct {
-		prepare      func(tenants)
-		fields, flag string // of version 2
-		code         exit.Code
-		says         string
+		second, call, flag string
+		code               exit.Code
+		says               string
 	}{
-		"harmless":          {nil, "", "", exit.OK, ""},
-		"harmful function":  {nil, breaks, "", exit.Refused, "fails: wrong total; the function rollback"},
-		"without function":  {nil, breaks, "--skip-function", exit.OK, ""},
-		"was broken before": {spoil, "", "", exit.OK, ""},
-		"skipped":           {nil, breaks, "--skip-checks", exit.OK, "invariant is not checked: "},
+		"harmless":          {ledger(2, ""), "", "", exit.OK, ""},
+		"breaks":            {lax, "spoil", "", exit.Refused, "fails: wrong total; correct the rows"},
+		"was broken before": {ledger(2, ""), "spoil", "", exit.OK, ""},
+		"skipped":           {lax, "spoil", "--skip-checks", exit.OK, "invariant is not checked: "},
 	} {
-		for _, target := range []string{"t-1", "t-*"} {
+		for _, target := range bothWays {
 			t.Run(name+" on "+target, func(t *testing.T) {
 				f := largeLedger(t)
-				f.must(f.push(t.Context(), ledger(2, c.fields)))
-				f.must(f.push(t.Context(), ledger(3, "")))
-				if c.prepare != nil {
-					c.prepare(f)
+				f.must(f.push(t.Context(), c.second))
+				if c.call != "" {
+					f.must(f.calls("t-1", c.call))
 				}
 				f.wantOnLedger(target, "rollback --to=1 "+c.flag, c.code, c.says)
 			})

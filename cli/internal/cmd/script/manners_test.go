@@ -86,11 +86,21 @@ func deployCases() []deployCase {
 		{name: "forced on a template", prepare: asTemplate, command: "push FILE --force", source: other,
 			want: effect{exit.OK, 2, ""}},
 
-		{name: "migrate fails", command: push, source: app(2, `migrate = function() fail("no") end`),
-			want: effect{exit.Refused, 1, "no"}},
-		{name: "migrate breaks the invariant", command: push, source: app(2, `migrate = function()
-			rows:set(1, 1) end, invariant = function() return rows:len() == 0 end`),
-			want: effect{exit.Refused, 1, "the invariant fails after migrate"}},
+		{name: "migrate fails", command: push,
+			source: app(2, oneWay(`migrate = function() fail("no") end`)), want: effect{exit.Refused, 1, "no"},
+		},
+		{name: "migrate breaks the invariant", prepare: withRow, command: push,
+			source: app(2, adds+`invariant = function() return rows:len() < 2 end`),
+			want:   effect{exit.Failed, 1, "the invariant fails after"}},
+		{name: "migration loses a row", prepare: withRow, command: "push FILE --skip-checks",
+			source: app(2, oneWay(`migrate = function() rows:delete("a") end`)),
+			want:   effect{exit.Failed, 1, "discards"}},
+		{name: "old fields", command: push, source: app(5, "migrate = function() end"),
+			want: effect{exit.Failed, 1, "Version 1 runs. Delete the work"}},
+		{name: "strict", command: "push FILE --strict", source: app(2, misspelled),
+			want: effect{exit.Refused, 1, "--strict refuses a script with a warning: next.lua"}},
+		{name: "strict without a warning", prepare: withRow, command: "push FILE --strict",
+			source: app(2, adds), want: effect{exit.OK, 2, "migrations to apply: m"}},
 		{name: "invariant fails already", command: push, source: doubted,
 			want:    effect{exit.OK, 2, "warning: the invariant fails"},
 			pattern: &effect{exit.Refused, 1, "--skip-checks"}},
@@ -147,7 +157,7 @@ func (c deployCase) run(t *testing.T, target string, want effect) {
 	f.Around = nil
 	shown := f.Run(t.Context(), New, "script", "show", "--on-machine=t-1", "--output=json").Out
 	if got.Code != want.code || !strings.Contains(got.Out+got.Err, want.says) ||
-		!strings.HasSuffix(shown, fmt.Sprintf(`"version":%d}`+"\n", want.version)) {
+		!strings.HasPrefix(shown, fmt.Sprintf(`{"version":%d,`, want.version)) {
 		t.Errorf("got %+v and then %s, want %+v", got, shown, want)
 	}
 }
@@ -155,10 +165,10 @@ func (c deployCase) run(t *testing.T, target string, want effect) {
 func TestPushByNamePlansOnce(t *testing.T) {
 	f := newTenants(t, 1)
 	asTemplate(f)
-	file := script(t, app(2, `migrate = function() rows:set(1, 1) end`))
+	file := script(t, app(2, adds))
 	got := f.Run(t.Context(), New, "script", "push", file, "--on-machine=t-1")
 	calls := f.Calls("t-1")
-	if got.Code != exit.OK || !strings.HasSuffix(calls, "@losses @push(plan) @push") {
+	if got.Code != exit.OK || calls != "@script @trial @push(plan) @losses @push" {
 		t.Errorf("got %+v by %s", got, calls)
 	}
 }

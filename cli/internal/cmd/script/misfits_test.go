@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 func TestPushJudgesTheMisfitsOfAllPages(t *testing.T) {
@@ -17,10 +16,10 @@ func TestPushJudgesTheMisfitsOfAllPages(t *testing.T) {
 		code                exit.Code
 	}{
 		"declared":  {false, false, "", " @push", "warning: " + found + "\n", exit.OK},
-		"migrated":  {false, true, "", " @push", "warning: before migrate, " + found, exit.OK},
-		"checked":   {true, false, "", "", found + "; correct them with convert", exit.Refused},
+		"migrated":  {false, true, "", " @push(plan) @push", "migrations, " + found, exit.OK},
+		"checked":   {true, false, "", "", found + "; correct them with the", exit.Refused},
 		"mended":    {true, true, "stock orders", " @push(plan) @push", "", exit.OK},
-		"too large": {true, true, "stock", " @push(plan)", found + "; the map is too", exit.Refused},
+		"too large": {true, true, "stock", " @push(plan)", "migrations, " + found, exit.Refused},
 	} {
 		page := func(count int, first ...any) map[string]any {
 			found := map[string]any{
@@ -42,7 +41,7 @@ func TestPushJudgesTheMisfitsOfAllPages(t *testing.T) {
 			}
 			return others(call)
 		}
-		got := cluster.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
+		got := cluster.Run(t, New, "", "script", "push", script(t, plainKV))
 		if got.Code != c.code || names(cluster) != "@script @trial @trial"+c.calls ||
 			!strings.Contains(got.Err+got.Out, c.message) || c.message == "" && got.Err != "" {
 			t.Errorf("%s: got %+v by %s", name, got, names(cluster))

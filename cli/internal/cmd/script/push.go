@@ -1,53 +1,45 @@
 package script
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"text/tabwriter"
-	"time"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
+	"github.com/tidelock-raft/tidelock/cli/internal/input/scriptfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment/source"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 	"github.com/tidelock-raft/tidelock/scripting/zoneinfo"
 )
 
-// PushOptions are the options of check and push.
+// PushOptions are the options of Push.
 type PushOptions struct {
 	connect.Options
-	File string
-	Plan bool // dry run
-	Wait bool // wait until all rows are converted
-
 	Language uint32 // the version in which the script is to run; default the newest
-
-	waitLimit time.Duration // of Wait; zero: none
 }
 
 func checkCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "test a new version on the state without installing it", ArgsUsage: "FILE",
 		Hidden: true, // the help lists push --plan
-		Description: "Pushes a script in an entry that always rolls back. Commands wait while its\n" +
-			"function migrate runs. Prints the steps and the memory that migrate used, and the number of\n" +
-			"items in each collection before and after.\n\n" +
+		Description: "Is the same as script push --plan.\n\n" +
 			"  tidelock script check shop.lua\n" +
 			"  tidelock script check shop.lua --on-machine 'tenant-*'",
 		Flags: append(connect.MachineFlags(), forceFlag(), fleet.ParallelFlag(), skipChecksFlag(),
 			fleet.ExceptFlag()),
 		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-			o := PushOptions{Options: common, File: c.Args().First(), Plan: true}
-			return push(c, o)
+			return push(c, common, true)
 		}),
 	}
 }
@@ -56,16 +48,16 @@ func pushCommand(env connect.Env) *cli.Command {
 	shared := append(connect.MachineFlags(), connect.PlanFlag(), forceFlag())
 	return &cli.Command{
 		Name: "push", Usage: "install a new version", ArgsUsage: "FILE [SOURCE]",
-		Description: "Replaces the running script, on all nodes at the same index of the log. If\n" +
-			"the script is refused or its function migrate fails, nothing changes. Before that, the\n" +
-			"functions of convert are tried on all rows, the rows are compared with their declared\n" +
-			"types, and new indexes are built, while the current script keeps running. FILE may be\n" +
-			"kv or redis: the newest version of that built-in machine.\n\n" +
-			"It first prints what it will write, and its warnings. If data is at risk, --strict\n" +
-			"refuses; without that flag, a push on a terminal waits 10 s for Ctrl-C.\n\n" +
-			"With --plan it pushes the script in an entry that always rolls back, and prints the\n" +
-			"steps and memory of migrate, the size of each collection before and after, and the\n" +
-			"rows and fields that convert and migrate change.\n\n" +
+		Description: "Replaces the running script, on all nodes at the same index of the log, and\n" +
+			"applies the migrations that the machine has not had. If the script is refused, or a\n" +
+			"migration fails or loses a value that it does not discard, nothing changes. Before that,\n" +
+			"the conversions are tried on all rows, the rows are compared with their declared types,\n" +
+			"and new indexes are built, while the current script keeps running. New migrations and\n" +
+			"indexes wait until an earlier conversion has ended. FILE may be kv or redis: the newest\n" +
+			"version of that built-in machine.\n\n" +
+			"It first prints its warnings, the migrations, what they will write, and whether the push\n" +
+			"cannot be rolled back. With --plan it stops there, and also prints the steps and memory\n" +
+			"of the migrations, and the size of each collection before and after.\n\n" +
 			"With --replay it pushes nothing. It runs the recent calls again in this process, in the\n" +
 			"new script and each on the real state, and exits with 1 if any would end differently.\n" +
 			"SOURCE may then be the data directory of a stopped node, or the URL of scheduled backups.\n\n" +
@@ -80,11 +72,11 @@ func pushCommand(env connect.Env) *cli.Command {
 		Flags: slices.Concat(shared, []cli.Flag{&cli.BoolFlag{
 			Name: "wait", Usage: "wait until all rows are converted, and show the progress",
 		}, &cli.BoolFlag{
-			Name: "strict", Category: "data at risk", DisableDefaultText: true,
-			Usage: "refuse to erase values, to hide rows, or to go on after a warning about the data",
-		}, &cli.BoolFlag{
-			Name: "yes", Category: "data at risk", DisableDefaultText: true,
-			Usage: "on a terminal, do not wait for Ctrl-C where --strict would refuse",
+			Name: "strict", DisableDefaultText: true,
+			Usage: "refuse a script for which tidelock check has a warning",
+		}, &cli.StringFlag{
+			Name:  "assume",
+			Usage: "state that the data has had the migrations of FILE up to `NAME`; empties the history",
 		}, replayFlag(), source.FromFlag()}, rolloutFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("replay") {
@@ -94,173 +86,160 @@ func pushCommand(env connect.Env) *cli.Command {
 				return exit.Usagef("--from needs --replay")
 			}
 			return connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-				o := PushOptions{Options: common, File: c.Args().First(), Plan: c.Bool("plan")}
-				o.Wait, o.waitLimit = c.Bool("wait"), o.WaitLimit(c)
-				return push(c, o)
+				return push(c, common, c.Bool("plan"))
 			})(c)
 		},
 	}
 }
 
-// push installs the new version through the log or, with Plan, tries it.
-func push(c *cli.Context, o PushOptions) error {
-	r, err := parseRollout(c, o.Options)
+// push installs the new version through the log or, with isPlan, tries it.
+func push(c *cli.Context, o connect.Options, isPlan bool) error {
+	r, err := parseRollout(c, o)
 	if err != nil {
 		return err
 	}
-	src, err := scripting.ReadSource(o.File)
-	if err != nil {
+	file, p := c.Args().First(), &pushing{forces: c.Bool("force"), assume: c.String("assume")}
+	switch {
+	case c.IsSet("assume") && p.assume == "":
+		return exit.Usagef("--assume needs the name of a migration")
+	case p.assume != "" && o.Pattern != "":
+		return exit.Usagef("--assume is about the data of one machine, so it takes no pattern")
+	}
+	if p.src, err = scripting.ReadSource(file); err != nil {
 		return exit.Mark(err, exit.ErrUsage)
 	}
-	p := &pushing{src: src, isBuiltIn: isBuiltIn(o.File, src), forces: c.Bool("force")}
-	p.isStrict, p.pauses = c.Bool("strict"), !c.Bool("yes")
+	p.isBuiltIn, r.command = isBuiltIn(file, p.src), "tidelock script push "+quote.Path(file)
+	r.isPlan, p.isStrict, r.waits = isPlan, c.Bool("strict"), c.Bool("wait")
 	return p.run(c.Context, o, r)
 }
 
-// Push does what script push does, for a script that is already read, as with --yes. It reports
-// its errors.
+// Push does what script push does, for a script that is already read. It reports its errors.
 func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
 	r := &rollout{
 		manner: mannerOf(o.Options), parallel: fleet.DefaultParallel, observe: defaultObserve,
 	}
-	return (&pushing{src: src}).run(ctx, o, r)
+	return (&pushing{src: src, language: o.Language}).run(ctx, o.Options, r)
 }
 
-// outline is what a script declares. It is zero if only the cluster can load the script.
-type outline struct {
-	name      string
-	version   int64
-	functions []string // see addNotRun
-	rewrites  []scripting.Rewrite
+// pushing is the operation of a push. Everything that depends only on the source is computed once.
+type pushing struct {
+	src       scripting.Source
+	language  uint32 // see PushOptions.Language
+	assume    string
+	isBuiltIn bool
+	isStrict  bool
+	forces    bool
+
+	// Set by run:
+	hash         string
+	declared     deploy.Running // zero if only the cluster can load the script
+	warnings     string         // of tidelock check
+	isRepeatable bool           // a machine that runs src needs no change
 }
 
-// outlineOf loads a script. It leaves a zone that this program lacks to the cluster, which may have
-// newer rules.
-func outlineOf(src scripting.Source, language uint32) (outline, error) {
-	machine, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
-	if errors.Is(err, zoneinfo.ErrUnknownZone) {
-		return outline{}, nil
+// run pushes the source to the machines of o.
+func (p *pushing) run(ctx context.Context, o connect.Options, r *rollout) error {
+	p.hash, p.isRepeatable = hashOf(p.src), r.isRepeatable || p.isBuiltIn && !p.forces
+	if p.language == 0 {
+		p.language = o.ScriptLanguage(ctx)
 	}
-	if err != nil {
-		return outline{}, err
-	}
-	declared := outline{
-		name: machine.Name(), version: int64(machine.Version()), functions: machine.Functions(),
-		rewrites: machine.Rewrites(),
-	}
-	return declared, machine.Close()
-}
-
-// functionsOf returns the functions of outlineOf.
-func functionsOf(src scripting.Source, language uint32) ([]string, error) {
-	declared, err := outlineOf(src, language)
-	return declared.functions, err
-}
-
-// plan returns the report of a push that changes nothing.
-func (c *change) plan(ctx context.Context) (answer, error) {
-	try := func() (answer, error) { return c.tryPush(ctx, c.src, c.language) }
-	return c.run(ctx, !c.keepsBuilds, try)
-}
-
-// push installs the new version, unless gate returns an error. Only builds of indexes precede that.
-func (c *change) push(ctx context.Context, gate func() error) (answer, error) {
-	push := func() (answer, error) {
-		if err := gate(); err != nil {
+	return r.run(ctx, o, func() (_ operation, err error) {
+		if p.assume != "" && p.language < ledgerLanguage {
+			return nil, needsLedger("a push takes no --assume")
+		}
+		if p.declared, err = describe(p.src, p.language); err != nil {
+			// The machine refuses a script from before migrations, with the list that fits its version.
+			if _, old := describe(p.src, min(p.language, ledgerLanguage-1)); old != nil {
+				return nil, exit.Mark(err, exit.ErrRefused)
+			}
+		}
+		if err := scriptfile.Vet(p.src, p.language); err != nil {
 			return nil, err
 		}
-		data, err := scripting.EncodePushIn(c.src, c.from, c.language)
-		return c.command(ctx, data, err)
-	}
-	return c.run(ctx, false, push)
+		p.warnings = warningsOf(p.src, p.language)
+		printLines(o.Err, p.warnings)
+		if first, _, _ := strings.Cut(p.warnings, "\n"); p.isStrict && first != "" {
+			return nil, withExitCode(refuse("--strict refuses a script with a warning: %s",
+				strings.TrimPrefix(first, "warning: ")))
+		}
+		return p, nil
+	})
 }
 
-// replaced returns the hash of the script that a push replaces. A user who may push, but not read
-// the script, learns it from a trial.
-func (s session) replaced(
-	ctx context.Context, src scripting.Source, language uint32,
-) (hash [sha256.Size]byte, err error) {
-	data, err := scripting.EncodeScript()
-	running, err := s.query(ctx, data, err)
-	field := "hash"
-	if core.IsDenied(err) {
-		running, err = s.tryPush(ctx, src, language)
-		field = "replaces"
+// describe loads a script. It leaves a zone that this program lacks to the cluster, which may have
+// newer rules.
+func describe(src scripting.Source, language uint32) (declared deploy.Running, _ error) {
+	m, err := scripting.New(src, scripting.Config{Readers: 1, Language: language})
+	if errors.Is(err, zoneinfo.ErrUnknownZone) {
+		return declared, nil
+	} else if err != nil {
+		return declared, err
 	}
-	if err != nil {
-		return hash, err
-	}
-	return running.hash(field)
+	defer m.Close()
+	request, _ := scripting.EncodeScript() // it has no arguments
+	err = scripting.DecodeAnswer(m.Query(request).Value, &declared)
+	return declared, err
 }
 
-// tryPush returns the report of a plan of a push.
-func (s session) tryPush(
-	ctx context.Context, src scripting.Source, language uint32,
-) (answer, error) {
-	data, err := scripting.EncodePlan(src, language)
-	return s.try(ctx, data, err)
-}
+func (p *pushing) isDone(s deploy.Kept) bool { return s.Hash == p.hash && p.isRepeatable }
 
-// try returns the report of a plan. If err is not nil, it returns err.
-func (s session) try(ctx context.Context, plan []byte, err error) (answer, error) {
-	report, err := s.command(ctx, plan, err)
-	if err != nil {
-		return nil, &refusal{err}
-	}
-	return report, nil
-}
+func (p *pushing) nothingToDo(deploy.Kept) string { return "the newest version is already running" }
 
-// printReport prints the result of a trial.
-func printReport(o connect.Options, a answer) error {
-	if o.JSON {
-		return connect.PrintJSON(o.Out, a)
+func (p *pushing) undo(s deploy.Kept) (flag string, value int) { return "--to", s.Version }
+
+func (p *pushing) choose(ctx context.Context, c *change, running *deploy.Running) error {
+	c.next.Source, c.next.Language, c.next.Assume = p.src, p.language, p.assume
+	c.sourceWarnings, c.needsPlan = p.warnings, p.declared.Name == "" || p.declared.Migrations != nil
+	if p.forces {
+		return nil
 	}
-	if _, err := quote.Fprintf(o.Out, "OK %v from=%v version=%v hash=%v steps=%v memory=%v\n",
-		a["name"], a["from"], a["version"], a["hash"], a["steps"], a["memory"]); err != nil {
-		return err
-	}
-	for _, verb := range []string{"removed", "added"} {
-		routes, _ := a["routes_"+verb].([]any)
-		for _, route := range routes {
-			quote.Fprintf(o.Out, "route %s: %v\n", verb, route)
+	if p.isBuiltIn {
+		if err := c.checkSuccession(ctx, running); err != nil {
+			return err
 		}
 	}
-	if outcome, ok := a["invariant"]; ok {
-		quote.Fprintf(o.Out, "invariant %v\n", outcome)
-	}
-	before, after, hidden := a.counts("before"), a.counts("after"), a.counts("hidden")
-	names := maps.Clone(before)
-	maps.Copy(names, after)
-	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "COLLECTION\tBEFORE\tAFTER")
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		quote.Fprintf(table, "%s\t%s\t%s\n", name, count(before, name), countAfter(after, hidden, name))
-	}
-	err := table.Flush()
-	printWrites(o.Out, a.planned())
-	return err
+	return p.checkReplacement(ctx, c, running)
 }
 
-// counts returns the number of items of each collection.
-func (a answer) counts(field string) map[string]any {
-	counts, _ := a[field].(map[string]any) // an empty table is an array
-	if counts == nil {
-		counts = map[string]any{}
+// checkReplacement refuses a script of another name or an earlier version where that is likely a
+// mistake. The cluster allows both on a machine that has stored no row, such as a template.
+func (p *pushing) checkReplacement(ctx context.Context, c *change, running *deploy.Running) error {
+	hasName := running != nil && running.Name == p.declared.Name
+	if hasName && p.declared.Version >= running.Version {
+		return nil
 	}
-	return counts
-}
-
-func count(counts map[string]any, name string) string {
-	if n, ok := counts[name]; ok {
-		return fmt.Sprint(n)
+	what := "the machine"
+	if !c.rollout.keepsNames {
+		d, err := c.rollout.directory()
+		switch {
+		case err != nil && running == nil: // nothing suggests another name
+			return nil
+		case core.IsDenied(err):
+			c.note("this user may not list the machines, so the push cannot tell whether it gives a " +
+				"template a script of another name or an earlier version")
+			return nil
+		case err != nil:
+			return err
+		case !slices.ContainsFunc(d.Groups, func(g *directory.Group) bool {
+			return g.Like == cmp.Or(c.machine.Name, core.DefaultMachine) && g.State != directory.Dropped
+		}):
+			return nil
+		case running == nil:
+			c.note("this user may not read the script of the template, so the push cannot compare " +
+				"the names of the scripts")
+			return nil
+		}
+		what = "other machines are created like this one, which"
 	}
-	return "-"
-}
-
-// countAfter formats what a collection has after the change.
-func countAfter(after, hidden map[string]any, name string) string {
-	if n, ok := hidden[name]; ok {
-		return fmt.Sprintf("%v, kept out of reach", n)
+	report, err := c.askPlan(ctx) // the cluster's refusal comes first
+	if err != nil && p.declared.Name != "" {
+		return c.refused(ctx, err)
 	}
-	return count(after, name)
+	runs := running.Name + ", not " + report.Name
+	if hasName {
+		runs = fmt.Sprintf("version %d, which is newer than %d", running.Version, p.declared.Version)
+	} else if err != nil || report.Name == running.Name { // only the cluster can load the script
+		return nil
+	}
+	return refuse("%s runs %s; as it has stored no row, --force replaces that script", what, runs)
 }

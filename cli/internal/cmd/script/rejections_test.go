@@ -85,10 +85,11 @@ func TestTimerStopsAPushByAnErrorAndNotByFail(t *testing.T) {
 		f := newTenants(t, 4)
 		f.at("t-1", "@push", func(do func() error) error {
 			defer f.Call("t-1", "@fire")
+			defer f.Call("t-1", "put")
 			return do()
 		})
-		source := app(2, `migrate = function() timer.at(0, "charge") end,
-			internal = { charge = function() timer.at(1e9, "charge") `+body+` end }`)
+		source := strings.Replace(app(2, `internal = { charge = function() timer.at(1e9, "charge") `+
+			body+` end }`), "rows:set(k, 1)", `timer.at(0, "charge")`, 1)
 		if got := f.push(t.Context(), source); got.Code != code {
 			t.Errorf("%s: got %+v, want code %d", body, got, code)
 		}

@@ -54,7 +54,7 @@ func replayAction(env connect.Env, c *cli.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, flag := range strings.Fields("plan wait force observe skip-checks except strict yes") {
+	for _, flag := range strings.Fields("plan wait force observe skip-checks except strict assume") {
 		if program.Said(c, flag) {
 			return exit.Usagef("--replay pushes nothing, so it cannot be used with --%s", flag)
 		}
@@ -107,8 +107,8 @@ func (r *replayed) refusal() error {
 
 // checkLoads returns an error if a script loads in neither the newest nor the oldest language.
 func checkLoads(src scripting.Source) error {
-	if _, err := functionsOf(src, scripting.NewestLanguage); err != nil {
-		if _, old := functionsOf(src, scripting.OldestLanguage); old != nil {
+	if _, err := describe(src, scripting.NewestLanguage); err != nil {
+		if _, old := describe(src, scripting.OldestLanguage); old != nil {
 			return exit.WithCode(&core.Failure{Code: scripting.Refused, Message: err.Error()}, exit.Refused)
 		}
 	}

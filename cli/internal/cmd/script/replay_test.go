@@ -124,8 +124,8 @@ func TestReplayHasAnExitCodeForADeployJob(t *testing.T) {
 
 		{whole, "} }", "}", "--replay 1h", exit.Refused, `"error":"refused"`},
 		{whole, `"till"`, `"other"`, "--replay 1h", exit.Refused, "where the replay begins"},
-		{whole, "version = 1", `version = 2, migrate = function() error("no") end`, "--replay 1h",
-			exit.Refused, "where the replay begins"},
+		{whole, "version = 1", "version = 2, " + oneWay(`migrate = function() error("no") end`) + " x = nil",
+			"--replay 1h", exit.Refused, "where the replay begins"},
 
 		{whole, "", "", "--replay soon", exit.Usage, "--replay: want a time"},
 		{whole, "", "", "--replay 2031-01-01T00:00:00Z", exit.Usage, "the log ends at 2030-"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
@@ -11,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // replayAll compares the calls of each machine that matches the pattern and does not run src.
@@ -19,15 +21,12 @@ func replayAll(ctx context.Context, all replayOptions, src scripting.Source, par
 	var total totalWrites
 	defer total.print(all.Options)
 	work := func(ctx context.Context, m *fleet.Machine, o connect.Options) error {
-		var running answer
-		if err := inSession(o, func(s session) (err error) {
-			running, err = s.running(ctx)
-			return err
-		}); err != nil {
+		running, err := runningOn(ctx, o)
+		if err != nil {
 			return err
 		}
-		if running["hash"] == hash {
-			record(m, fleet.Unchanged, running)
+		if running.Hash == hash {
+			record(m, fleet.Unchanged, resultOf(running))
 			return nil
 		}
 		one := all
@@ -45,6 +44,28 @@ func replayAll(ctx context.Context, all replayOptions, src scripting.Source, par
 		fmt.Fprintln(all.Err, "Nothing was pushed.")
 		return nil
 	})
+}
+
+// totalWrites is the sum of the writes on several machines. They may be added concurrently.
+type totalWrites struct {
+	mu       sync.Mutex
+	writes   reserved.Writes
+	machines int64
+}
+
+func (t *totalWrites) add(w reserved.Writes) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.writes.Add(w...)
+	t.machines++
+}
+
+// print prints the sum, unless the output is JSON, which has the writes of each machine.
+func (t *totalWrites) print(o connect.Options) {
+	if len(t.writes) > 0 && !o.JSON {
+		fmt.Fprintf(o.Out, "sum over %s:\n", countOf(t.machines, "machine"))
+		printWrites(o.Out, t.writes)
+	}
 }
 
 // record makes the comparison the outcome of a machine. The notes become its warnings, so that each

@@ -2,8 +2,11 @@ package script
 
 import (
 	"context"
-	"errors"
-	"strings"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -12,27 +15,35 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 )
 
 func rollbackCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "rollback", Usage: "reinstall the previous version",
-		Description: "Replaces the running script with the previous version. The data does not\n" +
-			"change. If the running script has a function rollback, it is called first, so that it\n" +
-			"can convert the data for the previous version. Indexes that only the previous version\n" +
-			"has are built beforehand, and any row conversion stops. A rollback is refused if rows\n" +
-			"would not fit the checked types of that version, or if it would break the invariant.\n\n" +
-			"A machine that was created with the running version gets the earlier ones from its\n" +
+		Description: "Replaces the running script with an earlier version, in one entry of the log.\n" +
+			"The migrations that the earlier version lacks are reversed, the last one first. The\n" +
+			"rollback is refused if one of them is one-way, or if it would lose a value that no\n" +
+			"--discard names. It is also refused if rows would not fit the checked types of that\n" +
+			"version, or if it would break the invariant.\n\n" +
+			"A machine that was created with the running version gets the earlier one from its\n" +
 			"template, or from a machine that the pattern matches.\n\n" +
-			"With a pattern, --to or --to-language is required. Machines that are not above that\n" +
-			"version stay as they are, and a failure does not stop the others. Templates go back\n" +
-			"last, and only if no other machine has failed.\n\n" +
+			"With a pattern, --to or --to-language is required. It plans on all machines, and\n" +
+			"changes none if one refuses. Machines that are not above that version stay as they\n" +
+			"are. Templates go back last, and only if no other machine has failed.\n\n" +
 			"  tidelock script rollback --plan\n" +
 			"  tidelock script rollback\n" +
+			"  tidelock script rollback --discard orders.note\n" +
 			"  tidelock script rollback --to 3 --on-machine 'tenant-*'",
-		Flags: append(append(connect.MachineFlags(), targetFlags()...), &cli.BoolFlag{
-			Name: "skip-function", EnvVars: []string{"RAFT_SKIP_FUNCTION"},
-			Usage: "do not call the function rollback, for example because it fails",
+		Flags: append(connect.MachineFlags(), &cli.IntFlag{
+			Name: "to", DefaultText: "the previous one",
+			Usage: "go back to this `VERSION`, or the next lower one; can be repeated safely",
+		}, &cli.IntFlag{
+			Name: "to-language", DefaultText: "any",
+			Usage: "like --to, for the `VERSION` of the language; undoes script upgrade",
+		}, &cli.StringSliceFlag{
+			Name:  "discard",
+			Usage: "let the rollback lose `NAME`, a COLLECTION or COLLECTION.FIELD; can be given often",
 		}, connect.PlanFlag(), skipChecksFlag(), fleet.ParallelFlag(), fleet.ExceptFlag()),
 		Action: connect.Action(env, 0, 0, rollback),
 	}
@@ -43,77 +54,111 @@ func rollback(c *cli.Context, o connect.Options) error {
 	if err != nil {
 		return err
 	}
-	target, err := parseTarget(c, r)
+	b, err := parseRollback(c, o)
 	if err != nil {
 		return err
 	}
-	if target.flags == "" && o.Pattern != "" {
-		return exit.Usagef("with a pattern, rollback needs --to VERSION, so that no machine goes back " +
-			"too far; tidelock machine list shows the versions")
-	}
-	r.isPlan = c.Bool("plan")
-	return target.run(c.Context, o)
+	r.isRollback, r.needsScript, r.isOfOne = true, true, c.IsSet("to")
+	r.command = "tidelock script rollback" + b.flags
+	quiet := o
+	quiet.Err = io.Discard
+	b.hasLedger = quiet.ScriptLanguage(c.Context) >= ledgerLanguage
+	return r.run(c.Context, o, func() (operation, error) { return b, nil })
 }
 
-// rollback replaces the running script by the previous one. verify may refuse it, after the
-// indexes are built.
-func (c *change) rollback(
-	ctx context.Context, running answer, verify func() error,
-) (answer, error) {
-	from, err := running.hash("hash")
-	if err != nil {
-		return nil, err
-	}
-	c.leaves = running.number("version")
-	encode := scripting.EncodeRollback
-	if c.skipsFunction {
-		encode = scripting.EncodeRollbackSkipping
-	}
-	last := func() (answer, error) {
-		data, err := encode(from)
-		return c.command(ctx, data, err)
-	}
-	switch c.language = uint32(running.number("language")); {
-	case c.language >= stepsLanguage:
-		c.verify = verify
-		return c.run(ctx, false, func() (answer, error) {
-			if source, _ := running["source"].(string); c.skipsFunction {
-				c.warnOfSkippedFunction(source)
+// rollingBack is the operation of a rollback. With a target, it goes to the newest script that is
+// above it neither in its version nor in that of its language. So it can be repeated, and leaves a
+// machine alone that a push has not reached. Without a target, it goes back one script.
+type rollingBack struct {
+	version, language int
+	flags             string // that name the target
+	discard           []string
+	hasLedger         bool // the cluster has core.LevelLanguage13
+
+	histories memo[[]keptScript] // by machine; see historyOf
+	sources   sync.Map           // scripting.Source by hash; see sourceOf
+}
+
+// parseRollback reads the flags of the operation. The error is exit.ErrUsage.
+func parseRollback(c *cli.Context, o connect.Options) (*rollingBack, error) {
+	b := &rollingBack{version: math.MaxInt, language: math.MaxInt, discard: c.StringSlice("discard")}
+	for i, limit := range []*int{&b.version, &b.language} {
+		if flag := []string{"to", "to-language"}[i]; c.IsSet(flag) {
+			if *limit = c.Int(flag); *limit < 1 {
+				return nil, exit.Usagef("--%s must be positive, got %d", flag, *limit)
 			}
-			return last()
-		})
-	case c.skipsFunction:
-		return nil, &core.Failure{Code: scripting.Refused, Message: "--skip-function needs a script in " +
-			"version 7 of the language; push a version with the old source instead"}
+			b.flags += fmt.Sprintf(" --%s %d", flag, *limit)
+		}
 	}
-	if err := c.warnOfLosses(ctx); err != nil {
-		return nil, err
+	if slices.Contains(b.discard, scripting.DiscardAll) || slices.Contains(b.discard, "") {
+		return nil, exit.Usagef("--discard needs the name of a collection or a field, such as " +
+			"orders.note")
 	}
-	return last()
+	if b.flags == "" && o.Pattern != "" {
+		return nil, exit.Usagef("with a pattern, rollback needs --to VERSION, so that no machine goes " +
+			"back too far; tidelock machine list shows the versions")
+	}
+	return b, nil
 }
 
-// warnOfSkippedFunction says what the function rollback of a source would have prevented. The
-// machine's own warnings assume that it is called.
-func (c *change) warnOfSkippedFunction(source string) {
-	if strings.Contains(source, "rollback") {
-		c.note("without the function rollback, the data stays as it was converted or migrated")
-	}
+func (b *rollingBack) isDone(s deploy.Kept) bool {
+	return b.flags != "" && s.Version <= b.version && int(s.Language) <= b.language
 }
 
-// functionFailure returns the failure of a function rollback in err, or nil. Its message is
-// replicated, and so never changes.
-func functionFailure(err error) *core.Failure {
-	if f, ok := errors.AsType[*core.Failure](err); ok && strings.HasPrefix(f.Message, "rollback: ") {
-		return f
+func (b *rollingBack) nothingToDo(s deploy.Kept) string {
+	return fmt.Sprintf("version %d is running", s.Version)
+}
+
+func (b *rollingBack) choose(ctx context.Context, c *change, running *deploy.Running) error {
+	c.next.IsRollback, c.needsPlan = true, true
+	own := keptScripts(c.machine.Name, running)
+	// A machine that is created later may need a script of this one.
+	_, _ = b.histories.get(c.machine.Name, func() ([]keptScript, error) { return own, nil })
+	target, err := b.findTarget(ctx, c, own)
+	switch isPrevious := len(own) > 1 && target == &own[1]; {
+	case err != nil:
+		return err
+	case !b.hasLedger && (!isPrevious || c.rollout.isPlan || len(b.discard) > 0):
+		return needsLedger("a rollback goes back only to the previous script of the machine, without " +
+			"--plan and --discard")
+	case !b.hasLedger:
+		c.next.Language = running.Language
+		return nil
+	}
+	c.next.Language, c.next.Discard = target.Language, b.discard
+	for _, l := range target.Libraries {
+		c.next.Libraries = append(c.next.Libraries,
+			core.LibraryStatus{Name: l.Name, Version: l.Version, Hash: l.Hash})
+	}
+	c.next.Source, err = b.sourceOf(ctx, c, target)
+	return err
+}
+
+// findTarget returns the script to go back to. own has the scripts of the machine.
+func (b *rollingBack) findTarget(
+	ctx context.Context, c *change, own []keptScript,
+) (target *keptScript, err error) {
+	if target = b.targetIn(own[1:]); target == nil {
+		if target, err = b.borrow(ctx, c, own); err != nil {
+			return nil, err
+		}
+	}
+	// A push also changes the language, but only the target for the version may undo a push.
+	at := slices.IndexFunc(own, func(s keptScript) bool { return s.Version <= b.version })
+	if b.flags != "" && at >= 0 && own[at].Hash != target.Hash {
+		return nil, &core.Failure{Code: scripting.Refused, Message: fmt.Sprintf("--to-language %d would "+
+			"also undo the push of version %d; to do that, use --to %d", b.language, own[at].Version,
+			target.Version)}
+	}
+	return target, nil
+}
+
+// targetIn returns the first of the earlier scripts that the rollback may go to, or nil.
+func (b *rollingBack) targetIn(earlier []keptScript) *keptScript {
+	for i, s := range earlier {
+		if b.flags == "" || b.isDone(s.Kept) {
+			return &earlier[i]
+		}
 	}
 	return nil
-}
-
-// withWayBack adds to the failure of a function rollback how to go back without it.
-func withWayBack(err error) error {
-	if f := functionFailure(err); f != nil {
-		f.Message += "; push a new version whose convert gives the rows their earlier form, or add " +
-			"--skip-function to go back with the rows as they are"
-	}
-	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
 // typedApp returns a version of a script whose rows have a checked type.
@@ -46,88 +47,68 @@ func TestRollbackIsRefusedIfRowsWouldNotFit(t *testing.T) {
 	const (
 		old, added = "{ n?: integer }", "{ n?: integer, at?: integer }"
 		misfit     = "rows of 'rows' that do not fit their type: 2; "
-		each       = "rollback = function() for k, r in rows:pairs() do rows:set(k, %s) end end,"
 		small      = "invariant = function() return rows:len() < 2 end,"
+		mends      = `migrations = { { name = "text",
+			convert = { rows = function(r) return tostring(r.n) end },
+			revert = { rows = function(s) return { n = tonumber(s) } end } } },`
 	)
-	mends, breaks := fmt.Sprintf(each, "{ n = 1 }"), fmt.Sprintf(each, "{ n = 'x' }")
 	second := func(row, fields string) []string { return []string{typedApp(2, row, fields)} }
 	for name, c := range map[string]struct {
-		language           uint32
-		fields             string // of version 1
-		pushes             []string
-		row, flag, refusal string
+		fields       string // of version 1
+		pushes       []string
+		row, refusal string
 	}{
-		"added field":          {12, "", second(added, ""), `{"at":1}`, "", ""},
-		"added field in 11":    {11, "", second(added, ""), `{"at":1}`, "", misfit},
-		"mended in 11":         {11, "", second(added, mends), `{"at":1}`, "", ""},
-		"renamed field":        {12, "", second("{ m?: integer }", ""), `{"m":1}`, "", misfit},
-		"other type":           {12, "", second("string", ""), `"x"`, "", misfit},
-		"mended":               {12, "", second("string", mends), `"x"`, "", ""},
-		"function is left out": {12, "", second("string", mends), `"x"`, "--skip-function", misfit},
-		"function breaks rows": {12, "", second(old, breaks), `{"n":1}`, "", misfit},
-		"invariant breaks":     {12, small, second(old, ""), `{"n":1}`, "", "the invariant fails"},
-		"invariant was broken": {12, small, second(old, small), `{"n":1}`, "", ""},
-		"last step does not fit": {12, "", append(second("string", ""), typedApp(3, "string", "")),
-			`"x"`, "", misfit},
-		"last step mends": {12, "", append(second("string", mends), typedApp(3, "boolean", "")),
-			`true`, "", ""},
+		"added field":          {"", second(added, ""), `{"at":1}`, ""},
+		"renamed field":        {"", second("{ m?: integer }", ""), `{"m":1}`, misfit},
+		"other type":           {"", second("string", ""), `"x"`, misfit},
+		"mended":               {"", second("string", mends), `"1"`, ""},
+		"invariant breaks":     {small, second(old, ""), `{"n":1}`, "the invariant fails"},
+		"invariant was broken": {small, second(old, small), `{"n":1}`, ""},
+		"last step does not fit": {"", append(second("string", ""), typedApp(3, "string", "")),
+			`"x"`, misfit},
 	} {
 		for _, target := range []string{"t-1", "t-*"} {
 			t.Run(name+" on "+target, func(t *testing.T) {
 				f := tenants{new(connecttest.Fleet), t}
-				f.AddIn(t, "t-1", typedApp(1, old, c.fields), c.language)
+				f.Add(t, "t-1", "", typedApp(1, old, c.fields), directory.Ready)
 				for _, source := range c.pushes {
 					f.must(f.push(t.Context(), source))
 				}
 				f.must(f.calls("t-1", "put", "a", c.row))
 				f.must(f.calls("t-1", "put", "b", c.row))
 				before := f.must(f.on("t-1", "show"))
-				for _, flags := range []string{"--plan", "--plan --skip-checks", ""} {
+				for _, flag := range []string{"--plan", "--plan=false"} {
 					wantText(t, f.must(f.on("t-1", "show")), before, 1)
-					got := f.on(target, strings.Fields("rollback --to=1 "+c.flag+" "+flags)...)
-					want := exit.OK
-					if c.refusal != "" && !strings.Contains(flags, "skip") {
-						want = exit.Refused
-					}
-					if got.Code != want || !strings.Contains(got.Out+got.Err, c.refusal) {
-						t.Fatalf("with %q: got %+v, want code %d and %q", flags, got, want, c.refusal)
+					got := f.on(target, "rollback", "--to=1", flag)
+					if (got.Code == exit.Refused) != (c.refusal != "") ||
+						!strings.Contains(got.Out+got.Err, c.refusal) {
+						t.Fatalf("with %s: got %+v, want %q", flag, got, c.refusal)
 					}
 				}
 				if c.refusal == "" {
+					wantText(t, f.must(f.on("t-1", "show")), "before", 0)
 					f.must(f.calls("t-1", "touch", "a"))
-					return
 				}
-				wantText(t, f.must(f.on("t-1", "show")), before, 1)
-				got := f.on(target, strings.Fields("rollback --to=1 --skip-checks "+c.flag)...)
-				wantText(t, f.must(got), "version=1", 1)
-				wantText(t, got.Err, "warning: version 1 cannot run on this data: "+c.refusal, 1)
 			})
 		}
 	}
 }
 
-func TestRollbackCountsTheRowsOfAMapThatNoPlanReads(t *testing.T) {
-	const fill = `migrate = function() local row = {} for i = 1, 500 do row[i] = i end
-		row[501] = "x" for i = 1, 3000 do rows:set(i, row) end end, limits = { steps = 50000000,
-		bytes = 200000000 },`
-	f := tenants{new(connecttest.Fleet), t}
-	f.Add(t, "t-1", "", typedApp(1, "integer[]", ""), directory.Ready)
-	f.must(f.push(t.Context(), typedApp(2, "any", fill)))
-	wantText(t, f.on("t-1", "rollback").Out, "do not fit their type: 3000; ", 1)
+// priced returns a version of a script that stores prices in a unit. Each version after the first
+// has a further migration.
+func priced(version int) string {
+	var list string
+	for v := 2; v <= version; v++ {
+		list += fmt.Sprintf(`{ name = "v%d", convert = { prices = function(n) return n * 10 end },
+			revert = { prices = function(n) return n / 10 end } },`, v)
+	}
+	return fmt.Sprintf(`local prices, unit = state.map("prices"), 10 ^ (%d - 1)
+return { name = "app", version = %[1]d, migrations = { %s }, commands = {
+    set = function(euros) prices:set("tea", euros * unit) end,
+    want = function(euros) assert(prices:get("tea") == euros * unit) end } }`, version, list)
 }
 
-// priced returns a version of a script that stores prices in a unit, and whose function rollback
-// undoes only its own change of the unit.
-func priced(version, unit, former int) string {
-	return fmt.Sprintf(`local price = state.value("price", 0)
-return { name = "app", version = %d, commands = {
-    set = function(euros) price:set(euros * %d) end,
-    want = function(euros) assert(price:get() == euros * %[2]d) end },
-  migrate = function() price:set(price:get() / %[3]d * %[2]d) end,
-  rollback = function() price:set(price:get() / %[2]d * %[3]d) end }`, version, unit, former)
-}
-
-var prices = []string{1: priced(1, 1, 1), priced(2, 10, 1), priced(3, 1000, 10)}
+var prices = []string{1: priced(1), priced(2), priced(3)}
 
 // signUp creates a tenant with a version of prices, and stores a price.
 func (f tenants) signUp(name, template string, version int) {
@@ -180,9 +161,9 @@ func TestNewTenantsGoBackWithTheOthers(t *testing.T) {
 func TestNewTenantGoesBackAfterAnInterruption(t *testing.T) {
 	f := newShops(t, "t-0")
 	ctx, interrupt := context.WithCancel(t.Context())
-	f.at("t-2", "@rollback", func(do func() error) error { interrupt(); return do() })
+	f.at("t-2", "@push", func(do func() error) error { interrupt(); return do() })
 	f.want(f.rollback(ctx, "--to=1"), exit.Unavailable,
-		"pending:3 changed:1 pending:3 pending:3 cancelled")
+		"pending:3 changed:1 changed:1 pending:3 cancelled")
 	f.Around = nil
 	f.must(f.rollback(t.Context(), "--to=1"))
 	f.wantBack("t-0", "t-1", "t-2", "t-3")
@@ -190,7 +171,7 @@ func TestNewTenantGoesBackAfterAnInterruption(t *testing.T) {
 
 func TestTenantThatSignsUpDuringARollbackGoesBack(t *testing.T) {
 	f := newShops(t, "t-0")
-	f.at("t-0", "@rollback", func(do func() error) error {
+	f.at("t-0", "@push", func(do func() error) error {
 		f.Add(t, "t-4", "t-0", prices[3], directory.Ready)
 		return do()
 	})
@@ -206,22 +187,18 @@ func TestTenantAfterItsTemplateHasGoneBack(t *testing.T) {
 	f.wantBack("t-3")
 
 	f.signUp("t-4", "t-0", 3) // the template no longer shows that there was a version 2
-	wantText(t, f.on("t-4", "rollback", "--to=1").Out, "push each version up to 3 to it again", 1)
-	f.must(f.on("t-0", "push", script(t, prices[2])))
-	f.must(f.on("t-0", "push", script(t, prices[3])))
+	wantText(t, f.on("t-4", "rollback").Out, "nor has its template t-0", 1)
 	f.must(f.on("t-4", "rollback", "--to=1"))
 	f.wantBack("t-4")
 }
 
-func TestMatchedMachineThatHasSkippedAVersionIsNotFollowed(t *testing.T) {
-	f := tenants{new(connecttest.Fleet), t}
-	f.signUp("t-1", "", 1)
-	f.signUp("t-2", "", 1)
-	f.must(f.on("t-2", "push", script(t, prices[2])))
-	f.must(f.push(t.Context(), prices[3], "--skip-checks"))
-	f.signUp("t-3", "", 3)
-	f.must(f.rollback(t.Context(), "--to=1"))
-	f.wantBack("t-2", "t-3")
+func TestRollbackBorrowsNoneOfTwoTextsWithOneVersion(t *testing.T) {
+	f := newTenants(t, 1)
+	f.Add(t, "t-2", "", app(1, "x = nil"), directory.Ready)
+	f.must(f.push(t.Context(), app(2, "")))
+	f.Add(t, "t-3", "", app(2, ""), directory.Ready)
+	f.want(f.rollback(t.Context(), "--to=1"), exit.Failed, "pending:2 pending:2 failed:2:no_history")
+	f.want(f.rollback(t.Context(), "--to=1", "--except=t-2"), exit.OK, "changed:1 changed:1")
 }
 
 func TestRollbackSaysThatTheTemplateMayNotBeRead(t *testing.T) {
@@ -229,7 +206,7 @@ func TestRollbackSaysThatTheTemplateMayNotBeRead(t *testing.T) {
 	f.at("outside", "@script", func(func() error) error {
 		return &core.Failure{Code: core.CodeForbidden, Message: "no right"}
 	})
-	wantText(t, f.on("t-3", "rollback").Out, "its template outside cannot be read: no right", 1)
+	wantText(t, f.on("t-3", "rollback").Out, "its template cannot be read: no right", 1)
 	f.must(f.rollback(t.Context(), "--to=1")) // from t-1
 	f.wantBack("t-3")
 }
@@ -240,15 +217,14 @@ func TestTemplateGoesBackLastAndOnlyWithAllTenants(t *testing.T) {
 	f.Add(t, "t-1", "t-0", typedApp(1, "integer", ""), directory.Ready)
 	f.Add(t, "t-2", "t-0", typedApp(1, "integer", ""), directory.Ready)
 	f.must(f.push(t.Context(), typedApp(2, "integer|string", "")))
-	f.must(f.calls("t-1", "put", "a", "text"))
+	f.at("t-1", "@push", func(func() error) error { return client.ErrUnavailable })
 	got := f.rollback(t.Context(), "--to=1")
-	f.want(got, exit.Refused, "pending:2 failed:2:refused changed:1")
+	f.want(got, exit.Unavailable, "pending:2 failed:2:unavailable changed:1")
 	wantText(t, got.Err, "the templates go back last", 1)
 
-	f.must(f.calls("t-1", "put", "a", "5"))
 	var order []string
 	f.Around = func(machine, call string, do func() error) error {
-		if call == "@rollback" {
+		if call == "@push" {
 			order = append(order, machine)
 		}
 		return do()
@@ -259,14 +235,58 @@ func TestTemplateGoesBackLastAndOnlyWithAllTenants(t *testing.T) {
 	}
 }
 
-func TestSkippingWarnsOnlyOfAFunctionThatExists(t *testing.T) {
-	for fields, want := range map[string]int{"": 0, "rollback = function() end,": 1} {
-		f := newTenants(t, 0)
-		f.Add(t, "t-1", "", typedApp(1, "integer", ""), directory.Ready)
-		f.must(f.push(t.Context(), typedApp(2, "integer", fields)))
-		for _, flag := range []string{"--plan", "--to=1"} {
-			got := f.on("t-1", "rollback", "--skip-function", "--output=json", flag)
-			wantText(t, f.must(got), `"warnings"`, want)
+func TestRollbackLosesOnlyWhatItDiscards(t *testing.T) {
+	const notes = `migrations = { { name = "notes",
+		convert = { rows = function(r) r.note = "" return r end },
+		revert = { rows = function(r) r.note = nil return r end } } },`
+	f := newPhoneBooks(t)
+	f.must(f.push(t.Context(), typedApp(2, "table", notes)))
+	f.must(f.calls("t-2", "put", "b", `{"note":"by Friday"}`))
+	got := f.rollback(t.Context(), "--to=1", "--skip-checks")
+	f.want(got, exit.Failed, "pending:2 failed:2:refused")
+	wantText(t, got.Out, "--discard rows.note", 1)
+	wantText(t, got.Err, "no machine was changed", 1)
+	f.want(f.rollback(t.Context(), "--to=1", "--discard=*"), exit.Usage, "")
+
+	got = f.rollback(t.Context(), "--to=1", "--discard=rows.phone", "--discard=rows.note")
+	f.want(got, exit.OK, "changed:1 changed:1")
+	wantText(t, got.Err, "migrations to reverse: notes\n", 1)
+	wantText(t, f.Calls("t-2")+" ", "@push ", 1)
+}
+
+func TestClusterBeforeItsUpgradeHasOnlyThePlainRollback(t *testing.T) {
+	f := newTenants(t, 0)
+	f.Adjust = func(_ string, s *core.NodeStatus) { s.Groups[0].FeatureLevel = core.ServedLevel }
+	f.AddIn(t, "t-1", app(1, ""), 12)
+	f.Machine("t-1").SetLevel(core.ServedLevel)
+	f.must(f.push(t.Context(), app(2, "")))
+	f.must(f.push(t.Context(), app(3, "")))
+	for _, line := range []string{
+		"rollback --to=1", "rollback --plan", "rollback --discard=rows",
+		"push --assume=m " + script(t, app(4, "")),
+	} {
+		got := f.on("t-1", strings.Fields(line)...)
+		if got.Code != exit.Failed || !strings.Contains(got.Out, "tidelock cluster upgrade") {
+			t.Errorf("%s: got %+v", line, got)
 		}
 	}
+	wantText(t, f.must(f.on("t-1", "rollback")), "version=2", 1)
+	f.want(f.rollback(t.Context(), "--to=1"), exit.OK, "changed:1")
+}
+
+func TestMachineTellsAnUpgradeFromAPush(t *testing.T) {
+	f := newTenants(t, 0)
+	f.AddIn(t, "t-1", app(1, ""), 11)
+	want := func(version int, language uint32) {
+		t.Helper()
+		if v, l := f.Machine("t-1").Previous(); v != version || l != language {
+			t.Errorf("got version %d and language %d, want %d and %d", v, l, version, language)
+		}
+	}
+	want(0, 0)
+	f.must(f.on("t-1", "upgrade"))
+	want(1, 11)
+	f.must(f.on("t-1", "rollback"))
+	f.must(f.push(t.Context(), app(2, "")))
+	want(1, 0)
 }

@@ -3,6 +3,7 @@ package script
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -21,6 +23,38 @@ func app(version int, fields string) string {
 	return fmt.Sprintf(`local rows = state.map("rows")
 return { name = "app", version = %d, commands = { put = function(k) rows:set(k, 1) end },
   queries = { version = function() return %[1]d end }, %s }`, version, fields)
+}
+
+// oneWay returns the field migrations with one migration m that has no reverse.
+func oneWay(fields string) string {
+	return `migrations = { { name = "m", rollback = false, ` + fields + ` } },`
+}
+
+// Fields for app.
+const (
+	// adds has a migration that adds the row "new" beside the row "a".
+	adds = `migrations = { { name = "m",
+		migrate = function() if rows:get("a") then rows:set("new", 1) end end,
+		rollback = function() rows:delete("new") end } },`
+	// scales has a migration that multiplies all rows by 100.
+	scales = `migrations = { { name = "cents", convert = { rows = function(n) return n * 100 end },
+		revert = { rows = function(n) return n / 100 end } } },`
+	misspelled = `internal = { f = function() return undefined_name end },`
+)
+
+// newLarge returns the machine t-1, whose map is too large for one entry. Its conversions go on
+// while a client asks about them.
+func newLarge(t *testing.T) tenants {
+	f := newTenants(t, 0)
+	f.Add(t, "t-1", "", strings.Replace(app(1, ""), "rows:set(k, 1)",
+		"for i = k, k + 1000 do rows:set(i, 1) end", 1), directory.Ready)
+	for lo := 0; lo < deploy.MaxInEntry; lo += 1000 {
+		f.check(f.Call("t-1", "put", lo))
+	}
+	f.at("t-1", "@progress", func(do func() error) error {
+		return errors.Join(f.Call("t-1", "@fire"), do())
+	})
+	return f
 }
 
 // tenants is a fleet with the machines t-1 to t-N.
@@ -89,8 +123,9 @@ func wantText(t *testing.T, got, part string, times int) {
 
 func TestFailedPlanChangesNoMachine(t *testing.T) {
 	for fields, code := range map[string]string{
-		`migrate = function() if rows:get("bad") then fail("no", "bad row") end end`: "no",
-		`invariant = function() return not rows:get("bad") end`:                      "refused",
+		oneWay(`migrate = function() if rows:get("bad") then fail("no", "bad row") end end`): "no",
+
+		`invariant = function() return not rows:get("bad") end`: "refused",
 	} {
 		f := newTenants(t, 3)
 		f.Run(t.Context(), call.New, "call", "put", "bad", "--on-machine=t-2")
@@ -125,8 +160,10 @@ func TestInterruptedPushIsRepeated(t *testing.T) {
 }
 
 func TestRepeatedPushContinuesTheBuildOfAKilledOne(t *testing.T) {
-	f := newTenants(t, 1)
-	f.push(t.Context(), app(2, `migrate = function() for i = 1, 5000 do rows:set(i, {n = i}) end end`))
+	f := newTenants(t, 0)
+	f.Add(t, "t-1", "", strings.Replace(app(2, ""), "rows:set(k, 1)",
+		"for i = 1, 5000 do rows:set(i, { n = i }) end", 1), directory.Ready)
+	f.check(f.Call("t-1", "put"))
 	indexed := strings.Replace(app(3, ""), `"rows"`, `"rows", { indexes = { n = { "n" } } }`, 1)
 	f.Around = func(_, call string, do func() error) error {
 		if call == "@progress" || call == "@cancel" { // the client is gone, and the build stays
@@ -147,7 +184,7 @@ func TestCostOfAPushForOneMachineIsConstant(t *testing.T) {
 	}
 	for machine, want := range map[string]string{
 		"":     "status directory" + strings.Repeat(" survey", 5) + " directory", // waves: 3, 6, 27, 4
-		"t-40": "@script @trial @losses @push(plan) @trial @push",
+		"t-40": "@script @trial @push(plan) @losses @trial @push",
 	} {
 		if got := f.Calls(machine); got != want {
 			t.Errorf("requests to %q: got %s, want %s", machine, got, want)
@@ -167,8 +204,7 @@ func TestAdvisedRollbackCoversTheMachinesOfAnEarlierRun(t *testing.T) {
 }
 
 func TestPushWithoutAnAnswerStillWaitsForConversions(t *testing.T) {
-	f := newTenants(t, 1)
-	f.push(t.Context(), app(2, `migrate = function() for i = 1, 5000 do rows:set(i, i) end end`))
+	f := newLarge(t)
 	f.Around = func(_, call string, do func() error) error {
 		switch call {
 		case "@progress":
@@ -179,7 +215,7 @@ func TestPushWithoutAnAnswerStillWaitsForConversions(t *testing.T) {
 		}
 		return do()
 	}
-	got := f.push(t.Context(), app(3, `convert = { rows = function(k, v) return 0 end }`), "--wait")
+	got := f.push(t.Context(), app(3, scales), "--wait")
 	f.want(got, exit.Unhealthy, "unhealthy:3:unhealthy")
 }
 
@@ -272,11 +308,10 @@ func TestPatternDoesNotReplaceAnotherScriptWithoutForce(t *testing.T) {
 
 func TestPlanChangesNothingAndWarnsOnce(t *testing.T) {
 	f := newTenants(t, 3)
-	source := app(2, `rollback = function() return undefined_name end`)
+	source := app(2, misspelled)
 	got := f.push(t.Context(), source, "--plan")
 	f.want(got, exit.OK, "ok:2 ok:2 ok:2")
 	wantText(t, got.Err, "undefined_name", 1)
-	wantText(t, got.Err, "never ran rollback", 1)
 	wantText(t, f.Calls("t-1")+" ", "@push ", 0)
 	f.want(f.push(t.Context(), "return {"), exit.Refused, "refused")
 }
@@ -289,7 +324,7 @@ func TestRollbackByPatternIsRepeatable(t *testing.T) {
 		"changed:3 changed:3 changed:3 failed:2:unavailable")
 
 	ctx, interrupt := context.WithCancel(t.Context())
-	f.at("t-1", "@rollback", func(do func() error) error { interrupt(); return do() })
+	f.at("t-1", "@push", func(do func() error) error { interrupt(); return do() })
 	f.want(f.rollback(ctx, "--to=2"), exit.Unavailable,
 		"changed:2 pending:3 pending:3 unchanged:2 cancelled")
 	f.want(f.rollback(t.Context(), "--to=2"), exit.OK, "unchanged:2 changed:2 changed:2 unchanged:2")
@@ -298,28 +333,24 @@ func TestRollbackByPatternIsRepeatable(t *testing.T) {
 	f.want(f.rollback(t.Context()), exit.Usage, "")
 }
 
-func TestRollbackByPatternGoesOnAfterAFailure(t *testing.T) {
+func TestRollbackByPatternGoesOnAfterAFailedEntry(t *testing.T) {
 	f := newTenants(t, 2)
 	f.push(t.Context(), app(2, ""))
-	f.Add(t, "t-1", "", app(3, ""), directory.Ready)
-	f.want(f.rollback(t.Context(), "--to=1"), exit.Failed, "failed:3:no_history changed:1")
+	f.at("t-1", "@push", func(func() error) error { return client.ErrUnavailable })
+	got := f.rollback(t.Context(), "--to=1")
+	f.want(got, exit.Unavailable, "failed:2:unavailable changed:1")
+	wantText(t, got.Err, "to continue, repeat the command", 1)
 }
 
-func TestRollbackWithoutHistoryAdvisesNoRepetition(t *testing.T) {
+func TestRollbackByPatternChangesNothingIfOneMachineHasNoTarget(t *testing.T) {
 	f := newTenants(t, 2)
 	f.push(t.Context(), app(2, ""))
-	f.Add(t, "t-3", "", app(3, ""), directory.Ready)
-	f.at("t-2", "@rollback", func(func() error) error { return client.ErrUnavailable })
-	wantText(t, f.rollback(t.Context(), "--to=1").Err, "repeat the command", 1)
-	f.Around = nil
-	for _, second := range []string{"changed:1", "unchanged:1"} {
-		got := f.rollback(t.Context(), "--to=1")
-		f.want(got, exit.Failed, "unchanged:1 "+second+" failed:3:no_history")
-		wantText(t, got.Err, "repeat the command", 0)
-		wantText(t, got.Out, "a new version whose migrate or convert gives the data its earlier form", 1)
-	}
+	f.Add(t, "t-3", "", app(4, ""), directory.Ready)
+	got := f.rollback(t.Context(), "--to=3")
+	f.want(got, exit.Failed, "unchanged:2 unchanged:2 failed:4:no_history")
+	wantText(t, got.Err, "no machine was changed", 1)
 
-	got := f.rollback(t.Context(), "--to-language=9")
+	got = f.rollback(t.Context(), "--to-language=9")
 	wantText(t, got.Err, "has kept no script for --to-language 9", 1)
 	wantText(t, got.Out+got.Err, "push", 0)
 }

@@ -1,5 +1,11 @@
 // Package script implements the commands that show and change the script of a cluster: show, check,
 // push, rollback, cancel, upgrade, suspects, stats, logs, eval.
+//
+// A push, an upgrade and a rollback are each an operation, which chooses the next script of a
+// machine. A change takes one machine there, and a rollout does that for all that the user names.
+// The rules of migrations are the machine's; see package deploy.
+//
+// Read next: change.go, and then rollout.go.
 package script
 
 import (
@@ -8,6 +14,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -15,8 +22,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 )
 
 // New returns the group.
@@ -73,6 +80,8 @@ func isRefusal(err error) bool {
 	switch failure.Code {
 	case scripting.NoScript, scripting.Outdated, scripting.BadArguments:
 		return false
+	case scripting.Refused: // the rules of migrations, which judge the data, add a line of advice
+		return !strings.Contains(failure.Message, "\n  ")
 	}
 	return true
 }
@@ -82,66 +91,82 @@ type refusal struct{ error }
 
 func (r *refusal) Unwrap() error { return r.error }
 
-// running returns the script that runs, as scripting.EncodeScript describes it.
-func (s session) running(ctx context.Context) (answer, error) {
-	data, err := scripting.EncodeScript()
-	return s.query(ctx, data, err)
+// refuse returns the refusal of a check of the client.
+func refuse(format string, args ...any) error {
+	return &refusal{&core.Failure{Code: scripting.Refused, Message: fmt.Sprintf(format, args...)}}
 }
 
-// summaryOf returns those fields of the running script that the answer to a push has.
-func summaryOf(running answer) answer {
-	return answer{
-		"name": running["name"], "version": running["version"], "hash": running["hash"],
-		"index": running["index"],
-	}
+// ledgerLanguage is the first version of the language that has migrations.
+const ledgerLanguage = 13
+
+// needsLedger returns the error for a cluster that cannot run ledgerLanguage yet.
+func needsLedger(limit string) error {
+	return &core.Failure{Code: scripting.Refused, Message: "at the feature level of this cluster, " +
+		limit + "\n  first run: tidelock cluster upgrade"}
 }
 
-// query runs a built-in query, which returns a table. If err is not nil, it returns err.
-func (s session) query(ctx context.Context, data []byte, err error) (answer, error) {
-	return s.call(ctx, core.RequestQuery, data, err)
-}
-
-// command runs a built-in command, which returns a table. If err is not nil, it returns err.
-func (s session) command(ctx context.Context, data []byte, err error) (answer, error) {
-	return s.call(ctx, core.RequestCommand, data, err)
-}
-
-func (s session) call(
-	ctx context.Context, kind core.RequestKind, data []byte, err error,
-) (answer, error) {
-	if err != nil {
-		return nil, exit.Mark(err, exit.ErrUsage)
-	}
-	value, reply, err := s.Ask(ctx, kind, data)
+// running returns the script that runs.
+func (s session) running(ctx context.Context) (*deploy.Running, error) {
+	running, err := query[deploy.Running](ctx, s, scripting.EncodeScript)
 	if err != nil {
 		return nil, err
 	}
-	fields, ok := value.(map[string]any)
-	if !ok {
-		return nil, fmt.Errorf("the reply of %s is %T, want a table", reply.Endpoint, value)
-	}
-	return fields, nil
+	return &running, nil
 }
 
-// answer is the table that a built-in command or query returns.
-type answer map[string]any
+// runningOn is session.running for the machine of o.
+func runningOn(ctx context.Context, o connect.Options) (running *deploy.Running, err error) {
+	err = inSession(o, func(s session) (err error) {
+		running, err = s.running(ctx)
+		return err
+	})
+	return running, err
+}
 
-// hash returns a field with a hash.
-func (a answer) hash(field string) (h [sha256.Size]byte, err error) {
-	text, _ := a[field].(string)
+// sourceOf returns the source of the running script or of one in its history.
+func (s session) sourceOf(ctx context.Context, k *keptScript) (scripting.Source, error) {
+	kept, err := query[deploy.Running](ctx, s, func() ([]byte, error) {
+		hash, _ := parseHash(k.Hash) // no script has an invalid one
+		return scripting.EncodeKeptSource(hash)
+	})
+	return scripting.Source{Name: k.name + ".lua", Text: []byte(kept.Source)}, err
+}
+
+// encoder makes a request.
+type encoder func() ([]byte, error)
+
+// query runs a built-in query whose answer is a struct of package deploy.
+func query[T any](ctx context.Context, s session, e encoder) (T, error) {
+	return ask[T](ctx, s, core.RequestQuery, e)
+}
+
+// command is query for a command.
+func command[T any](ctx context.Context, s session, e encoder) (T, error) {
+	return ask[T](ctx, s, core.RequestCommand, e)
+}
+
+func ask[T any](ctx context.Context, s session, k core.RequestKind, e encoder) (answer T, _ error) {
+	data, err := e()
+	if err != nil {
+		return answer, exit.Mark(err, exit.ErrUsage)
+	}
+	_, reply, err := s.Ask(ctx, k, data)
+	if err != nil {
+		return answer, err
+	}
+	if err := scripting.DecodeAnswer(reply.Value, &answer); err != nil {
+		return answer, fmt.Errorf("decode the reply of %s: %w", reply.Endpoint, err)
+	}
+	return answer, nil
+}
+
+// hashOf returns the hash of a source as a machine reports it.
+func hashOf(src scripting.Source) string { return fmt.Sprintf("%x", sha256.Sum256(src.Text)) }
+
+func parseHash(text string) (h [sha256.Size]byte, _ error) {
 	b, err := hex.DecodeString(text)
 	if copy(h[:], b) < len(h) || err != nil {
-		return h, fmt.Errorf("the reply has %q for %s, want a hash", text, field)
+		return h, fmt.Errorf("the reply has %q, want a hash", text)
 	}
 	return h, nil
-}
-
-// printInstalled prints the version that is running now.
-func printInstalled(o connect.Options, a answer) error {
-	if o.JSON {
-		return connect.PrintJSON(o.Out, a)
-	}
-	_, err := quote.Fprintf(o.Out, "OK version=%v hash=%v index=%v\n", a["version"], a["hash"],
-		a["index"])
-	return err
 }

@@ -15,7 +15,10 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-const hash1 = "0101010101010101010101010101010101010101010101010101010101010101"
+const (
+	hash0 = "00ee000000000000000000000000000000000000000000000000000000000000"
+	hash1 = "0101010101010101010101010101010101010101010101010101010101010101"
+)
 
 // cluster returns a mock of a cluster that runs version 1 of a script and accepts version 2. fail
 // has the failures to return, by call.
@@ -33,7 +36,7 @@ func cluster(fail map[string]*core.Failure) *connecttest.Cluster {
 			return map[string]any{
 				"name": "kv", "version": 1, "hash": hash1, "index": 2, "language": 1,
 				"source": "return {}\n", "history": []any{
-					map[string]any{"version": 0, "hash": "00ee", "index": 1, "language": 5},
+					map[string]any{"version": 0, "hash": hash0, "index": 1, "language": 5},
 				},
 			}, nil
 		case "@push(plan)", "@upgrade(plan)":
@@ -55,6 +58,9 @@ func cluster(fail map[string]*core.Failure) *connecttest.Cluster {
 	}}
 }
 
+// plainKV is a script without migrations that may follow that of cluster.
+const plainKV = `return { name = "kv", version = 2, commands = { f = function() end } }`
+
 func script(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "next.lua")
@@ -65,10 +71,10 @@ func script(t *testing.T, text string) string {
 }
 
 // The calls of a plan and of a rollback.
-const planCalls, rollbackCalls = "@script @trial @push(plan)", "@script @script @rollback"
+const planCalls, rollbackCalls = "@script @trial @push(plan)", "@script @script @trial @push(plan) @push"
 
 func TestScriptCommands(t *testing.T) {
-	good, bad := script(t, string(scripting.Default().Text)), script(t, "return {\n")
+	good, bad := script(t, plainKV), script(t, "return {\n")
 	const (
 		ok     = "OK version=2 hash=22ff index=9\n"
 		report = "OK kv from=1 version=2 hash=22ff steps=12 memory=345\n" +
@@ -88,10 +94,10 @@ func TestScriptCommands(t *testing.T) {
 		{"show", []string{"show"}, nil, "@script", connecttest.Outcome{Out: "" +
 			"NAME    VERSION  INDEX  HASH" + strings.Repeat(" ", 62) + "LANGUAGE\n" +
 			"kv      1        2      " + hash1 + "  1\n" +
-			"before  0        1      00ee" + strings.Repeat(" ", 62) + "5\n"}},
+			"before  0        1      " + hash0 + "  5\n"}},
 		{"show as json", []string{"show", "--output", "json"}, nil, "@script", connecttest.Outcome{
-			Out: `{"hash":"` + hash1 + `","history":[{"hash":"00ee","index":1,"language":5,"version":0}],` +
-				`"index":2,"language":1,"name":"kv","version":1}` + "\n"}},
+			Out: `{"version":1,"hash":"` + hash1 + `","index":2,"language":1,"name":"kv","history":[` +
+				`{"version":0,"hash":"` + hash0 + `","index":1,"language":5}]}` + "\n"}},
 		{"source", []string{"show", "--source"}, nil, "@script", connecttest.Outcome{Out: "return {}\n"}},
 		{"nothing to show", []string{"show"}, map[string]*core.Failure{"@script": failure("no_script")},
 			"@script", connecttest.Outcome{Code: exit.Failed,
@@ -99,12 +105,12 @@ func TestScriptCommands(t *testing.T) {
 		{"check", []string{"check", good}, nil, planCalls, connecttest.Outcome{Out: report}},
 		{"plan", []string{"push", good, "--plan"}, nil, planCalls, connecttest.Outcome{Out: report}},
 		{"check as json", []string{"check", good, "--output", "json"}, nil, planCalls,
-			connecttest.Outcome{Out: `{"after":{"kv":3,"n":1},"before":{"kv":3,"old":1},"from":1,` +
-				`"hash":"22ff","hidden":{"old":1},"index":8,"memory":345,"name":"kv","replaces":"` + hash1 +
-				`","steps":12,"version":2}` + "\n"}},
+			connecttest.Outcome{Out: `{"name":"kv","version":2,"hash":"22ff","index":8,"from":1,` +
+				`"replaces":"` + hash1 + `","steps":12,"memory":345,"before":{"kv":3,"old":1},` +
+				`"after":{"kv":3,"n":1},"hidden":{"old":1}}` + "\n"}},
 		{"push", []string{"push", good}, nil, "@script @trial @push", connecttest.Outcome{Out: ok}},
 		{"push as json", []string{"push", "--output", "json", good}, nil, "@script @trial @push",
-			connecttest.Outcome{Out: `{"hash":"22ff","index":9,"name":"kv","version":2}` + "\n"}},
+			connecttest.Outcome{Out: `{"name":"kv","version":2,"hash":"22ff","index":9}` + "\n"}},
 		{"migrate fails in a plan", []string{"check", good},
 			map[string]*core.Failure{"@push(plan)": failure("mine")}, "@script @trial @push(plan)",
 			connecttest.Outcome{Code: exit.Refused, Out: `{"error":"mine","message":"why"}` + "\n"}},
@@ -115,13 +121,13 @@ func TestScriptCommands(t *testing.T) {
 			map[string]*core.Failure{"@push": failure("outdated")}, "@script @trial @push",
 			connecttest.Outcome{Code: exit.Failed, Out: `{"error":"outdated","message":"why"}` + "\n"}},
 		{"rollback", []string{"rollback"}, nil, rollbackCalls, connecttest.Outcome{Out: ok}},
-		{"no history", []string{"rollback"}, map[string]*core.Failure{"@rollback": failure("no_history")},
+		{"no history", []string{"rollback"}, map[string]*core.Failure{"@push": failure("no_history")},
 			rollbackCalls, connecttest.Outcome{Code: exit.Failed,
 				Out: `{"error":"no_history","message":"why"}` + "\n"}},
-		{"upgrade", []string{"upgrade"}, nil, "@script @trial @script @upgrade", connecttest.Outcome{
+		{"upgrade", []string{"upgrade"}, nil, "@script @trial @upgrade", connecttest.Outcome{
 			Out: "OK version=2 hash=22ff index=9 language=13\n"}},
-		{"plan of an upgrade", []string{"upgrade", "--plan"}, nil, "@script @trial @upgrade(plan)",
-			connecttest.Outcome{Out: report}},
+		{"plan of an upgrade", []string{"upgrade", "--plan"}, nil,
+			"@script @trial @upgrade(plan)", connecttest.Outcome{Out: report}},
 		{"bad script", []string{"push", bad}, nil, "", connecttest.Outcome{Code: exit.Refused,
 			Out: `{"error":"refused","message":"next.lua:1: syntax error near the end of the file"}` +
 				"\n"}},
@@ -143,7 +149,7 @@ func TestScriptCommands(t *testing.T) {
 func TestPushIsInTheNewestLanguageAtAnyLevel(t *testing.T) {
 	c := cluster(nil)
 	c.Nodes["127.0.0.1:8101"].Groups[0].FeatureLevel = core.FeatureLevel1
-	got := c.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
+	got := c.Run(t, New, "", "script", "push", script(t, plainKV))
 	if got.Code != exit.OK || names(c) != "@script @trial @push" ||
 		!strings.Contains(c.Calls[len(c.Calls)-1], fmt.Sprintf(",%d,", scripting.NewestLanguage)) {
 		t.Errorf("got %+v by %.2000q", got, c.Calls)
@@ -165,7 +171,7 @@ func names(c *connecttest.Cluster) string {
 // nameOf returns the name of a call, and marks plans.
 func nameOf(call string) string {
 	name := strings.Fields(strings.TrimPrefix(call, "query "))[0]
-	if strings.Contains(call, fmt.Sprint(1<<16+scripting.NewestLanguage, ",")) {
+	if connecttest.IsPlan(call) {
 		name += "(plan)"
 	}
 	return name
@@ -173,15 +179,15 @@ func nameOf(call string) string {
 
 func TestPlanOpensNoSession(t *testing.T) {
 	c := cluster(nil)
-	got := c.Run(t, New, "", "script", "check", script(t, string(scripting.Default().Text)))
+	got := c.Run(t, New, "", "script", "check", script(t, plainKV))
 	if got.Code != exit.OK || names(c) != planCalls || !c.Config.NoSession {
 		t.Errorf("got %+v by %s, want %s without a session", got, names(c), planCalls)
 	}
 }
 
 func TestLossesArePrintedJustBeforeTheEntry(t *testing.T) {
-	file := script(t, string(scripting.Default().Text))
-	for _, words := range [][]string{{"push", file}, {"check", file}, {"rollback"}} {
+	file := script(t, plainKV)
+	for _, words := range [][]string{{"push", file}, {"rollback"}} {
 		for isRefused, want := range map[bool]string{false: "warning: a timer is lost\n", true: ""} {
 			cluster := cluster(nil)
 			answer := cluster.Answer
@@ -205,7 +211,7 @@ func TestLossesArePrintedJustBeforeTheEntry(t *testing.T) {
 
 func TestPushNeedsNoRightToReadTheScript(t *testing.T) {
 	cluster := cluster(map[string]*core.Failure{"@script": {Code: core.CodeForbidden}})
-	got := cluster.Run(t, New, "", "script", "push", script(t, string(scripting.Default().Text)))
+	got := cluster.Run(t, New, "", "script", "push", script(t, plainKV))
 	if want := "@script @trial @push"; got.Code != exit.OK || names(cluster) != want {
 		t.Errorf("got %+v by %s, want %s", got, names(cluster), want)
 	}
@@ -221,7 +227,7 @@ func TestMissingFileIsUsage(t *testing.T) {
 
 func TestRefusalOfAVersionHasARemedyIfTheDefaultMachineRuns(t *testing.T) {
 	const remedy = "set version = 6 in next.lua"
-	own := script(t, `return { name = "kv", version = 2, commands = { f = function() end } }`)
+	own := script(t, plainKV)
 	builtIn := fmt.Sprintf("%x", sha256.Sum256(scripting.NewestKV().Text))
 	for _, hash := range []string{builtIn, hash1} {
 		for _, command := range []string{"push", "check"} {

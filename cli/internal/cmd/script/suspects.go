@@ -1,7 +1,6 @@
 package script
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -73,41 +72,36 @@ func (s session) eachRow(ctx context.Context, f rowFunc) error {
 	if err != nil {
 		return err
 	}
-	listed, _, err := s.Ask(ctx, core.RequestQuery, data)
-	collections, ok := listed.([]any)
-	if err != nil || !ok {
-		return cmp.Or(err, fmt.Errorf("the list of collections is %T, want a list", listed))
+	collections, _, err := connect.AskFor[[]struct {
+		Name string `msgpack:"name"`
+	}](ctx, s.Session, core.RequestQuery, data)
+	for i := 0; err == nil && i < len(collections); i++ {
+		err = s.eachRowOf(ctx, collections[i].Name, f)
 	}
-	for _, c := range collections {
-		fields, _ := c.(map[string]any)
-		name, _ := fields["name"].(string)
-		if err := s.eachRowOf(ctx, name, f); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
+}
+
+// rowsPage is the answer to reserved.Rows.
+type rowsPage struct {
+	Rows   [][2]any `msgpack:"rows"` // each key and value
+	Owners []any    `msgpack:"owners"`
+	Next   *string  `msgpack:"next"`
 }
 
 func (s session) eachRowOf(ctx context.Context, name string, f rowFunc) error {
-	for cursor, more := "", true; more; {
-		data, err := scripting.EncodeCall(reserved.Rows, name, "", cursor, suspectsPage)
-		page, err := s.query(ctx, data, err)
+	for cursor := new(""); cursor != nil; {
+		data, err := scripting.EncodeCall(reserved.Rows, name, "", *cursor, suspectsPage)
 		if err != nil {
 			return err
 		}
-		rows, _ := page["rows"].([]any)
-		owners, _ := page["owners"].([]any)
-		owners = append(owners, make([]any, len(rows))...)
-		for i, row := range rows {
-			pair, ok := row.([]any)
-			if !ok || len(pair) != 2 {
-				return fmt.Errorf("a row of %s is %T, want a key and a value", name, row)
-			}
-			if err := f(name, pair[0], pair[1], owners[i]); err != nil {
-				return err
-			}
+		page, _, err := connect.AskFor[rowsPage](ctx, s.Session, core.RequestQuery, data)
+		owners := append(page.Owners, make([]any, len(page.Rows))...)
+		for i := 0; err == nil && i < len(page.Rows); i++ {
+			err = f(name, page.Rows[i][0], page.Rows[i][1], owners[i])
 		}
-		cursor, more = page["next"].(string)
+		if cursor = page.Next; err != nil {
+			return err
+		}
 	}
 	return nil
 }

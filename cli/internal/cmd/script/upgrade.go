@@ -1,29 +1,22 @@
 package script
 
 import (
-	"fmt"
+	"context"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 )
-
-// UpgradeOptions are the options of upgrade.
-type UpgradeOptions struct {
-	connect.Options
-	Plan bool // dry run
-}
 
 func upgradeCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "upgrade", Usage: "switch the script to the newest language version",
 		Description: "A script runs in the version of the language that was the newest when it was\n" +
-			"installed. This command prints warnings about the running script, and then switches to\n" +
-			"the newest version on all nodes at the same index of the log, if it loads there. The\n" +
-			"data does not change, and script rollback returns to the previous version. A script\n" +
-			"push switches to the newest version, too.\n\n" +
+			"installed. This command pushes the same text in the newest version, and is refused where\n" +
+			"that push would be. The data does not change, and script rollback returns to the previous\n" +
+			"version. A script push switches to the newest version, too.\n\n" +
 			"  tidelock script upgrade --plan\n" +
 			"  tidelock script upgrade --on-machine 'tenant-*'   # in steps, like script push\n" +
 			"  tidelock script upgrade",
@@ -33,27 +26,42 @@ func upgradeCommand(env connect.Env) *cli.Command {
 			if err != nil {
 				return err
 			}
-			return upgrade(c.Context, UpgradeOptions{common, c.Bool("plan")}, r)
+			r.needsScript = true
+			u := &upgrading{language: common.ScriptLanguage(c.Context)}
+			return r.run(c.Context, common, func() (operation, error) { return u, nil })
 		}),
 	}
 }
 
-// sourceOf returns the source of the running script.
-func sourceOf(running answer) scripting.Source {
-	text, _ := running["source"].(string)
-	return scripting.Source{Name: fmt.Sprint(running["name"]) + ".lua", Text: []byte(text)}
+// upgrading is the operation of an upgrade. The machines may run different scripts.
+type upgrading struct {
+	language uint32       // the newest that the cluster has
+	warnings memo[string] // of tidelock check, by the hash of the script
 }
 
-func printUpgraded(o connect.Options, a answer, language uint32) error {
-	if o.JSON {
-		fields := map[string]any{"name": a["name"], "version": a["version"], "hash": a["hash"],
-			"index": a["index"], "language": language}
-		if a["warnings"] != nil {
-			fields["warnings"] = a["warnings"]
+func (u *upgrading) isDone(s deploy.Kept) bool { return s.Language >= u.language }
+
+func (u *upgrading) nothingToDo(deploy.Kept) string {
+	return "the script already runs in the newest version"
+}
+
+func (u *upgrading) undo(s deploy.Kept) (flag string, value int) {
+	return "--to-language", int(s.Language)
+}
+
+func (u *upgrading) choose(_ context.Context, c *change, running *deploy.Running) (err error) {
+	src := scripting.Source{Name: running.Name + ".lua", Text: []byte(running.Source)}
+	c.next.Source, c.next.Language, c.next.IsUpgrade = src, u.language, true
+	c.sourceWarnings, err = u.warnings.get(running.Hash, func() (string, error) {
+		if f := scripting.RefuseUpgrade(src, u.language); f != nil {
+			return "", &refusal{f}
 		}
-		return connect.PrintJSON(o.Out, fields)
-	}
-	_, err := quote.Fprintf(o.Out, "OK version=%v hash=%v index=%v language=%d\n", a["version"],
-		a["hash"], a["index"], language)
+		if err := scripting.Vet(src, u.language); err != nil {
+			return "", refuse("the script has errors in the new version of the language; push a version "+
+				"without them:\n%v", err)
+		}
+		return warningsOf(src, u.language), nil
+	})
+	printLines(c.options.Err, c.sourceWarnings)
 	return err
 }

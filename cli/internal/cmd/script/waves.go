@@ -256,8 +256,8 @@ func (r *rollout) silent() (names []string) {
 
 // installedAt returns the entry that has made the change of a machine.
 func installedAt(m *fleet.Machine) core.Index {
-	installed, _ := m.Result.(answer)
-	return core.Index(installed.number("index"))
+	installed, _ := m.Result.(result)
+	return core.Index(installed.Index)
 }
 
 // hasTraffic reports whether a watched machine may be called soon.
@@ -345,10 +345,7 @@ func (r *rollout) checkAnswers(ctx context.Context, m *fleet.Machine, o connect.
 	if m.State == fleet.Dropped {
 		return nil
 	}
-	err := inSession(o, func(s session) error {
-		_, err := s.running(ctx)
-		return err
-	})
+	_, err := runningOn(ctx, o)
 	if errors.Is(err, core.ErrNoMachine) {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/connecttest"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -39,7 +38,7 @@ func convertingCluster(verdict map[string]any) *connecttest.Cluster {
 func TestPlanSumsThePages(t *testing.T) {
 	const want = "reach\nconvert kv: 3,000 of 3,200 rows changed\n  phone: removed in 3,000 rows\n" +
 		"  other fields: added 2 times\n"
-	file := script(t, string(scripting.Default().Text))
+	file := script(t, plainKV)
 	got := convertingCluster(map[string]any{"why": ""}).Run(t, New, "", "script", "push", file,
 		"--plan")
 	if got.Code != exit.OK || !strings.HasSuffix(got.Out, want) {
@@ -48,19 +47,18 @@ func TestPlanSumsThePages(t *testing.T) {
 }
 
 func TestPushFollowsTheVerdictOnTheInvariant(t *testing.T) {
-	file := script(t, "-- invariant\n"+string(scripting.Default().Text))
-	const planned = "@invariant @push(plan) @push"
+	file := script(t, plainKV)
 	verdict := func(v string) map[string]any { return map[string]any{"verdict": v, "why": "why"} }
 	for name, c := range map[string]struct {
 		verdict              map[string]any
 		flag, calls, message string
 		code                 exit.Code
 	}{
-		"holds":     {verdict(""), "--plan=false", planned, "", exit.OK},
+		"holds":     {verdict(""), "--plan=false", "@invariant @push", "", exit.OK},
 		"breaks":    {verdict("breaks"), "--plan=false", "@invariant", "why; nothing", exit.Refused},
-		"in a plan": {verdict("breaks"), "--plan", "@invariant", "--skip-checks", exit.Refused},
-		"skipped":   {verdict("breaks"), "--skip-checks", "@push(plan) @push", "", exit.OK},
-		"unchecked": {verdict("unchecked"), "--plan=false", planned, "first: why", exit.OK},
+		"in a plan": {verdict("breaks"), "--plan", "@invariant", "why; nothing", exit.Refused},
+		"skipped":   {verdict("breaks"), "--skip-checks", "@push", "", exit.OK},
+		"unchecked": {verdict("unchecked"), "--plan=false", "@invariant @push", "first: why", exit.OK},
 	} {
 		cluster := convertingCluster(c.verdict)
 		got := cluster.Run(t, New, "", "script", "push", file, c.flag)

@@ -126,7 +126,7 @@ func (c fleetClient) record(call string) {
 // Do implements connect.Client.
 func (c fleetClient) Do(ctx context.Context, r client.Request) (reply client.Reply, err error) {
 	call, _, _ := strings.Cut(strings.TrimPrefix(Call(r), "query "), " ")
-	if strings.Contains(Call(r), fmt.Sprint(",", 1<<16+scripting.NewestLanguage)) { // marks a plan
+	if IsPlan(Call(r)) {
 		call += "(plan)"
 	}
 	if isSurvey(r) {
@@ -164,6 +164,18 @@ func (c fleetClient) answer(ctx context.Context, r client.Request) (client.Reply
 		return client.Reply{}, core.ErrNoMachine
 	}
 	return machine.Do(ctx, r)
+}
+
+// IsPlan reports whether a Call has the mark of a plan of a push, an upgrade or a rollback.
+func IsPlan(call string) bool {
+	for language := range uint32(scripting.NewestLanguage + 1) {
+		for _, mark := range []uint32{language, scripting.Earlier{Language: language}.Mark()} {
+			if strings.Contains(call, fmt.Sprint(1<<16+mark, ",")) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func isSurvey(r client.Request) bool {

@@ -77,7 +77,7 @@ func (f *Fleet) commonError() string {
 		return ""
 	}
 	if distinct := slices.Compact(messages[most]); len(distinct) == 1 {
-		return quote.Sprintf("; %d with %s: %s", n, most, distinct[0])
+		return quote.Sprintf("; %d with %s: ", n, most) + quote.Lines(distinct[0])
 	}
 	return quote.Sprintf("; %d with %s", n, most)
 }
@@ -114,10 +114,13 @@ func (f *Fleet) print(m *Machine) error {
 	if m.isRows && text == "" {
 		return nil
 	}
-	if l.Body != nil && strings.Contains(text, "\n") {
-		text = quote.Sprintf("%s: %s\n", l.Error, l.Message) + text
-	} else if l.Body != nil {
-		text = strings.TrimSpace(text + quote.Sprintf(" %s: %s", l.Error, l.Message))
+	if l.Body != nil {
+		failure := quote.Sprintf("%s: ", l.Error) + quote.Lines(l.Message)
+		if strings.Contains(text, "\n") {
+			text = failure + "\n" + text
+		} else {
+			text = strings.TrimSpace(text + " " + failure)
+		}
 	}
 	prefix := fmt.Sprintf("%-*s  ", f.width, m.Name)
 	if !m.isValue {
