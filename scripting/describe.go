@@ -7,7 +7,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/deploy"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
-	"github.com/tidelock-raft/tidelock/scripting/internal/lint"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 )
@@ -104,15 +103,6 @@ func (m *Machine) Functions() (paths []string) {
 
 // Migrations returns the list of the running script.
 func (m *Machine) Migrations() []deploy.Migration { return m.state.Writer.DescribeMigrations() }
-
-// Rewrite is a function by which a version changes the data of earlier ones. Its Name is migrate
-// or convert.MAP. Its methods Includes and Covers compare its text with that of another version.
-type Rewrite = lint.Rewrite
-
-// Rewrites returns the script's functions of convert, and then its migrate.
-func (m *Machine) Rewrites() []Rewrite {
-	return lint.Rewrites(lint.Subject{Script: m.state.Writer, Text: m.installed.Load().Text})
-}
 
 // Collection has the size of a collection.
 type Collection struct {

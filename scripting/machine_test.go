@@ -17,7 +17,7 @@ LargeReplies
 LastExpiry LastTime Libraries Local LocalIn MemoryUse Meter Migrations Name NeedsCompaction NextDue
 NextExpiry NextTimer NextUnscheduled Observe OnDroppedCall OnEvents OnFailedTimer OnLostKeys
 OnOutbox OnOwnCall OnTimeout OnTimer Outbox Parameters PartsOf Place Previous Profile Queries
-Query QueryAs QueryWithClaims Ready Reclaim Recorder ReportCosts Restore Resume Rewrites RoomFor
+Query QueryAs QueryWithClaims Ready Reclaim Recorder ReportCosts Restore Resume RoomFor
 Running ServicesAfter SetBound SetLevel SetMaxSize SetMemoryBound Size Snapshot Spent
 StoppedConversions String TakePeak TakeRefusedGrowth Tap TimeZones TimerStatus Unfreed UseClock
 UseGroup UseLibraries UsePrinter Version View WaitingConversions WatchGrowth Webhooks`

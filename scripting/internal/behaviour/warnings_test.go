@@ -203,46 +203,33 @@ return { name = "x", version = 1, commands = {
 	}
 }
 
-func TestPushWarnsOfWhatItHidesOrRepeats(t *testing.T) {
+func TestPushWarnsOfIndexesAndWebhooks(t *testing.T) {
 	const text = `local m = state.map("m", { indexes = { i = { "mail" } } })
 return { name = "x", version = 1,
   commands = { put = function(k) m:set(k, { mail = k, age = 1 }) end },
   routes = { ["POST /in/{a}"] = { webhook = "h", run = function() end } },
-  migrate = function(from) m:add("n", 1) end,
 }`
 	w := newWarned(t, NewestLanguage, text)
 	w.apply(EncodeCall("put", "a"))
-	const noMigrate = `migrate = function(from) m:add("n", 1) end,`
-	for _, c := range []struct {
-		edits []string
-		want  string
-	}{
-		{nil, "new.lua:5: migrate is that of version 1"},
-		{[]string{"  migrate", "\n-- moved\nmigrate"}, "[repeated-migrate]"},
-		{[]string{"  migrate", "-- tidelock: ignore repeated-migrate\nmigrate"}, "map[warnings:[]]"},
-		{[]string{`"n", 1`, `"n", 2`}, "map[warnings:[]]"},
-		{[]string{noMigrate, ""}, "map[warnings:[]]"},
-		{[]string{noMigrate, "", `map("m"`, `map("n"`}, "keeps 1 row out of reach"},
-		{[]string{noMigrate, "", `{ "mail" }`, `{ "email" }`}, "'m' for lack of email"},
-		{[]string{noMigrate, "", `{ "mail" }`, `{ "age" }`}, "map[warnings:[]]"},
-		{[]string{noMigrate, "", "/in/", "/hook/"}, "new.lua:4: POST /hook/{a} lacks the ids"},
-		{[]string{noMigrate, "", "{a}", "{b}"}, "map[warnings:[]]"},
+	edited := func(edits ...string) string {
+		return strings.NewReplacer(append(edits, "version = 1", "version = 2")...).Replace(text)
+	}
+	converts := oneWay("convert = { m = function(r) r.email = r.mail return r end }") + "routes"
+	for next, want := range map[string]string{
+		edited(`"mail"`, `"email"`):                     "'m' for lack of email",
+		edited(`"mail"`, `"email"`, "routes", converts): "map[warnings:[]]",
+		edited(`"mail"`, `"age"`):                       "map[warnings:[]]",
+		edited("/in/", "/hook/"):                        "new.lua:4: POST /hook/{a} lacks the ids",
+		edited("{a}", "{b}"):                            "map[warnings:[]]",
 	} {
-		next := strings.NewReplacer(append(c.edits, "version = 1", "version = 2")...).Replace(text)
-		if got := w.losses(next); !strings.Contains(got, c.want) {
-			t.Errorf("%q: got %s, want %s", c.edits, got, c.want)
+		if got := w.losses(next); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", next, got, want)
 		}
 	}
-	next := strings.NewReplacer(noMigrate, noMigrate+"convert = { m = function(r) return r end },",
-		"version = 1", "version = 2", "/in/", "/hook/").Replace(text)
-	src := Source{Name: "x.lua", Text: []byte(next)}
+	src := Source{Name: "x.lua", Text: []byte(edited("/in/", "/hook/"))}
 	w.apply(EncodePushIn(src, scriptOf(w).Hash, NewestLanguage))
-	for _, want := range []string{
-		"has convert.m", "log undo PUSH", "has migrate and no rollback", "[moved-webhook]",
-	} {
-		if got := w.losses(""); !strings.Contains(got, want) {
-			t.Errorf("a rollback: got %s, want %s", got, want)
-		}
+	if got := w.losses(""); !strings.Contains(got, "[moved-webhook]") {
+		t.Errorf("a rollback: got %s, want a moved webhook", got)
 	}
 }
 

@@ -41,8 +41,11 @@ type MigrationFunction struct {
 }
 
 // MigrationFunctions returns the functions of all migrations, in the order of those. The fields of
-// earlier versions of the language count as one migration.
+// earlier versions of the language count as one migration. n may be nil.
 func (n *Inspection) MigrationFunctions() (all []MigrationFunction) {
+	if n == nil {
+		return nil
+	}
 	s, list := n.s, n.s.migrations
 	if list == nil {
 		list = []migration{{

@@ -6,7 +6,6 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -57,33 +56,39 @@ func (w *flow) enterAll(hasSamples bool) {
 func (w *flow) enterMigrations() {
 	for _, m := range w.vm.MigrationFunctions() {
 		c, ok := w.closureOf(fact{value: m.Value})
-		switch {
-		case !ok:
-		case m.IsReverse:
-			w.rollbacks = append(w.rollbacks, w.enter(c, arguments{isOpen: true}))
-		case m.Map < 0:
-			w.upgrades = append(w.upgrades, w.enter(c, arguments{isOpen: true}))
-		default:
-			w.enterConverter(m, c)
+		if !ok {
+			continue
+		}
+		var f *frame
+		isOutdated := m.IsReverse || !m.IsLast
+		if m.Map < 0 || isOutdated {
+			f = w.enter(c, arguments{isOpen: true})
+		} else {
+			f = w.enterConverter(m.Map, c)
+		}
+		if m.Map >= 0 {
+			f.isCalledByNode = true
+			w.rows[m.Map].put(w.returned(&call{callee: f}, 0).without(unknownKind))
+		}
+		if w.upgrades = append(w.upgrades, f); isOutdated {
+			w.outdated = append(w.outdated, f)
 		}
 	}
 }
 
-// enterConverter records the rows that a function of convert makes of earlier ones. Only those of
-// the last migration must have the declared type.
-func (w *flow) enterConverter(m language.MigrationFunction, c closure) {
-	args, d := arguments{isOpen: true}, w.rowType(m.Map, "", "")
-	if d != nil && m.IsLast {
+// enterConverter returns the frame of a function of convert whose rows must have the declared type.
+func (w *flow) enterConverter(number int, c closure) *frame {
+	args, d := arguments{isOpen: true}, w.rowType(number, "", "")
+	if d != nil {
 		args.list = []facts{tableOf(&shape{isOpen: true, declared: d, isRow: true})}
 	}
 	f := w.enter(c, args)
-	f.isCalledByNode, w.upgrades = true, append(w.upgrades, f)
-	w.rows[m.Map].put(w.returned(&call{callee: f}, 0).without(unknownKind))
 	for _, node := range f.nodes {
-		if s, ok := node.(*ast.ReturnStmt); ok && len(s.Exprs) > 0 && m.IsLast {
+		if s, ok := node.(*ast.ReturnStmt); ok && len(s.Exprs) > 0 {
 			w.demands = append(w.demands, demand{site{f, s}, w.valueOf(f, s.Exprs[0]), d, true})
 		}
 	}
+	return f
 }
 
 // enterEntry returns the frame of a function that a node calls, or nil if there is none.

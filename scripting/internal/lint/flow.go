@@ -44,8 +44,8 @@ type flow struct {
 	demands   []demand
 	allWrites []write
 	escaped   []*shape // those with hasComputed
-	upgrades  []*frame // of convert and migrate
-	rollbacks []*frame
+	upgrades  []*frame // of the functions of migrations
+	outdated  []*frame // those of upgrades that write rows of an earlier version
 
 	// replaced has the names of the fields that may be assigned in a table with a sample, and true
 	// for those known when the pass began. sampled has those that were read from a sample.

@@ -35,7 +35,6 @@ type checker struct {
 	signatures map[*ast.FunctionExpr]signature
 	parameters map[*variable]string // see declaredType
 	tests      map[part][]ast.Expr  // see isOptionalArgument
-	callees    int                  // how many calls calleeOf has followed
 }
 
 // Warnings returns the warnings about a script whose main file has a name, in no order. Comments
@@ -113,6 +112,10 @@ type function struct {
 // find returns a function of the script, unless another in its line has the same parameters.
 func (c *checker) find(kind script.Kind, name string) (f function, ok bool) {
 	file, line, parameters := c.Declared(kind, name)
+	return c.findAt(name, file, line, parameters)
+}
+
+func (c *checker) findAt(name, file string, line int, parameters []string) (f function, ok bool) {
 	f, n := function{tree: c.treeOf(file), name: name}, 0
 	for _, e := range f.functions[line] {
 		if slices.Equal(e.ParList.Names, parameters) {

@@ -32,7 +32,7 @@ func (c *typeChecker) checkDemands() {
 		if d.want == nil {
 			d.want = c.types.parse("any")
 		}
-		if !c.isRollback[d.in] { // it writes the rows of an earlier version
+		if !c.writesOld[d.in] { // it writes the rows of an earlier version
 			c.fit(fitting{d, "this value", true, map[fitted]bool{}, 0})
 		}
 	}
@@ -40,7 +40,7 @@ func (c *typeChecker) checkDemands() {
 	for _, x := range c.allWrites {
 		o := c.originsOf(x.tables)
 		for _, table := range o.list {
-			if table.is != nil && !o.isUnknown && !c.isRollback[x.in] {
+			if table.is != nil && !o.isUnknown && !c.writesOld[x.in] {
 				f := fitting{demand: demand{want: table.is, isRow: table.isRow}, seen: seen}
 				c.fitWrite(f, table, x)
 			}

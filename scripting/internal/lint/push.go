@@ -29,56 +29,21 @@ type succession struct {
 // state of running, and file is the main file of next.
 func OfPush(rows Rows, running, next Subject, file string) []string {
 	c := succession{rows, running, next, file}
-	all := slices.Concat(c.partialIndexes(), c.hiddenRows(), c.movedWebhooks())
-	all = append(all, changedMeanings(running, next, file)...)
-	all = append(all, repeatedWork(running, next, file)...)
-	var texts []string
-	for _, w := range slices.DeleteFunc(all, bundle.IgnoresOf(file, next.Text).Silences) {
-		texts = append(texts, w.Error())
-	}
-	if next.Has(script.Migrate) && next.Has(script.Invariant) && !next.Rules.ChecksInvariant {
-		texts = append(texts, "the invariant is not checked after migrate in this version of the "+
-			"language; run tidelock script upgrade first, or tidelock test --random 1000 --from FILE")
-	}
-	return texts
+	return c.texts(changedMeanings(running, next, file))
 }
 
-// OfRollback describes what a rollback from running to next leaves as running has made it.
-func OfRollback(rows Rows, running, next Subject) (warnings []string) {
-	c := succession{rows, running, next, next.Name + ".lua"}
-	indexes := slices.DeleteFunc(c.partialIndexes(), bundle.IgnoresOf(c.file, next.Text).Silences)
-	for _, w := range slices.Concat(indexes, c.movedWebhooks()) {
-		warnings = append(warnings, w.Error())
+// OfRollback is OfPush for a rollback.
+func OfRollback(rows Rows, running, next Subject) []string {
+	return succession{rows, running, next, next.Name + ".lua"}.texts(nil)
+}
+
+// texts returns the warnings about the rows and routes, and some others, unless they are silenced.
+func (c succession) texts(others []*bundle.ScriptError) (texts []string) {
+	all := slices.Concat(c.partialIndexes(), c.movedWebhooks(), others)
+	for _, w := range slices.DeleteFunc(all, bundle.IgnoresOf(c.file, c.next.Text).Silences) {
+		texts = append(texts, w.Error())
 	}
-	for _, w := range repeatedWork(next, running, c.file) {
-		isOfRollback := bundle.NameOf(w) == repeatedRollback
-		if isOfRollback && !bundle.IgnoresOf(c.file, running.Text).Silences(w) {
-			warnings = append(warnings, w.Error())
-		}
-	}
-	if running.Has(script.Migrate) && !running.Has(script.Rollback) &&
-		next.Version < running.Version {
-		warnings = append(warnings, fmt.Sprintf("version %d has migrate and no rollback, so the data "+
-			"stays migrated; the next migrate gets from = %d. Unless that recomputes its result, "+
-			"take back the earlier push with log undo before you push it",
-			running.Version, next.Version))
-	}
-	var mended []string
-	unless := ""
-	if running.Has(script.Rollback) && next.Version < running.Version {
-		mended = rollbackOf(running).collections
-		unless = " unless the function rollback converts them"
-	}
-	for _, m := range running.Collections {
-		if m.Converts && c.count(m.Name) > 0 && next.Number(m.Name) >= 0 &&
-			!slices.Contains(mended, m.Name) {
-			warnings = append(warnings, fmt.Sprintf("version %d has convert.%s, and its rows stay in the "+
-				"new form%s; if version %d cannot read that, push a version that converts them back, or "+
-				"after the rollback run tidelock log undo PUSH, where log blame of a row names the push",
-				running.Version, m.Name, unless, next.Version))
-		}
-	}
-	return warnings
+	return texts
 }
 
 // Counted returns a number with a noun, which gets an s unless the number is 1. It does not group
@@ -98,16 +63,16 @@ func (c succession) count(name string) int {
 	return 0
 }
 
-// hiddenRows describes the collections with rows that the next script no longer declares.
-func (c succession) hiddenRows() (warnings []*bundle.ScriptError) {
-	for _, m := range c.running.Collections {
-		if n := c.count(m.Name); n > 0 && c.next.Number(m.Name) < 0 {
-			warnings = append(warnings, bundle.Warn("hidden-rows", c.file, 0, fmt.Sprintf("version %d "+
-				"does not declare '%s', so it keeps %s out of reach; declare the name again to use or "+
-				"delete them", c.next.Version, m.Name, Counted(n, "row"))))
-		}
+// migrates reports whether the change applies or reverses a migration that uses a collection.
+func (c succession) migrates(name string) bool {
+	isOnlyIn := func(a, b Subject) bool {
+		return slices.ContainsFunc(a.Migrations, func(m script.Migration) bool {
+			isSame := func(other script.Migration) bool { return other.Name == m.Name }
+			isInB := m.Since > 0 && m.Since <= b.Version || slices.ContainsFunc(b.Migrations, isSame)
+			return !isInB && slices.Contains(m.Collections, name)
+		})
 	}
-	return warnings
+	return isOnlyIn(c.next, c.running) || isOnlyIn(c.running, c.next)
 }
 
 // movedWebhooks describes the webhooks whose deliveries come to a route that lacks their ids.
@@ -132,10 +97,13 @@ func (c succession) movedWebhooks() (warnings []*bundle.ScriptError) {
 	return warnings
 }
 
-// partialIndexes describes the new indexes and orders that leave out rows of their maps.
-// Conversions cannot add the fields, but migrate can.
+// partialIndexes describes the new indexes and orders that leave out rows of their maps. It passes
+// over the maps in which a migration may set the fields.
 func (c succession) partialIndexes() (warnings []*bundle.ScriptError) {
 	for _, m := range c.next.Collections {
+		if c.migrates(m.Name) {
+			continue
+		}
 		var had []script.Index
 		if old := c.running.Number(m.Name); old >= 0 {
 			had = c.running.Collections[old].Orders()
@@ -157,12 +125,9 @@ func (c succession) partialIndexes() (warnings []*bundle.ScriptError) {
 
 // warnOfIndex returns the warning about an index or order that leaves out n rows.
 func (c succession) warnOfIndex(m *script.Collection, x *script.Index, n int) *bundle.ScriptError {
-	name, advice := "partial-index", "if it should, first push a version whose convert sets that"
+	name, advice := "partial-index", "if it should, add a migration that sets that"
 	if n == c.count(m.Name) {
 		name, advice = "empty-index", "check the spelling"
-	}
-	if c.next.Has(script.Migrate) && c.next.Version > c.running.Version {
-		advice = "this count is from before migrate, which may set that"
 	}
 	file, rest, _ := strings.Cut(m.Place, ":")
 	line, _ := strconv.Atoi(strings.Trim(rest, ": "))

@@ -7,7 +7,9 @@ import (
 
 	"github.com/yuin/gopher-lua/ast"
 
+	"github.com/tidelock-raft/tidelock/scripting/internal/language"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
 // checkRows applies the rules about the keys and values of collections.
@@ -47,12 +49,13 @@ func (c *checker) checkRows(t *tree, isReadOnly map[*ast.FunctionExpr]bool) {
 }
 
 // onePerEntry returns a function that reports whether a call of set may mean to keep one row for
-// each entry: its value is a constant, the script reads the row of the entry, or only a push or
-// rollback runs it.
+// each entry: its value is a constant, the script reads the row of the entry, or only a
+// migration runs it.
 func (c *checker) onePerEntry(t *tree) func(set *ast.FuncCallExpr) bool {
 	var upgrades []function
-	for _, kind := range []script.Kind{script.Migrate, script.Rollback} {
-		if f, ok := c.find(kind, ""); ok && f.tree == t {
+	for _, m := range language.Inspect(c.Script).MigrationFunctions() {
+		file, line := lua.Declared(m.Value)
+		if f, ok := c.findAt("", file, line, lua.ParameterNames(m.Value)); ok && f.tree == t {
 			upgrades = append(upgrades, f)
 		}
 	}

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
 	"github.com/yuin/gopher-lua/ast"
@@ -282,4 +283,29 @@ func (t *tree) ownNodes(f *ast.FunctionExpr) (nodes []any) {
 		}
 	}
 	return nodes
+}
+
+// shape describes a node and its parts, without their lines.
+func (t *tree) shape(root any) (words []string) {
+	for _, node := range t.below(root) {
+		var detail any
+		switch n := node.(type) {
+		case *ast.IdentExpr:
+			detail = n.Value
+		case *ast.StringExpr:
+			detail = n.Value
+		case *ast.NumberExpr:
+			detail = n.Value
+		case *ast.FuncCallExpr:
+			detail = n.Method
+		case *ast.LogicalOpExpr:
+			detail = n.Operator
+		case *ast.RelationalOpExpr:
+			detail = n.Operator
+		case *ast.ArithmeticOpExpr:
+			detail = n.Operator
+		}
+		words = append(words, fmt.Sprintf("%T %d %v", node, len(t.below(node)), detail))
+	}
+	return words
 }

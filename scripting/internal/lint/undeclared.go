@@ -37,10 +37,10 @@ type typeChecker struct {
 
 	isSet, isRemoved map[member]bool // it is given a value; it is given nil
 
-	callers    map[*frame][]site
-	stacks     map[*frame]map[*frame][]any
-	seesOld    map[*frame]bool // it runs only for convert, migrate or rollback
-	isRollback map[*frame]bool
+	callers   map[*frame][]site
+	stacks    map[*frame]map[*frame][]any
+	seesOld   map[*frame]bool // it runs only for migrations
+	writesOld map[*frame]bool // it runs only for flow.outdated
 }
 
 // member is a field of an origin.
@@ -64,8 +64,8 @@ func (w *flow) checkDeclared() {
 		return
 	}
 	c.callers = w.callersOf()
-	c.seesOld = c.reachedOnly(slices.Concat(w.upgrades, w.rollbacks))
-	c.isRollback = c.reachedOnly(w.rollbacks)
+	c.seesOld = c.reachedOnly(w.upgrades)
+	c.writesOld = c.reachedOnly(w.outdated)
 	c.sortWrites()
 	c.checkDemands()
 	for _, f := range w.frames {

@@ -30,7 +30,7 @@ func (c *fieldChecker) checkWritten(a access, s *shape) {
 	all := s.resolve()
 	near := c.writtenInstead(all, a.name)
 	mayBeAbsent := c.optional[a.name] && !all.isStored
-	mayBeOld := all.isStored && c.Version > 1 && (c.optional[a.name] || c.Has(script.Migrate))
+	mayBeOld := all.isStored && c.Version > 1 && (c.optional[a.name] || c.upgrades != nil)
 	if near == "" || mayBeAbsent || mayBeOld {
 		c.accept(a.claim)
 		return
