@@ -216,10 +216,10 @@ func TestTrialCountsRowsThatDoNotFit(t *testing.T) {
 	const tags = `{"checked":false,"collection":"tags","count":1,` +
 		`"first":["the row \"t\" within \"g0\" must be boolean, got 7"]}]`
 	for fields, want := range map[string][]string{
-		"":        {`"misfits":[` + orders, tags, `"rows":0`, `"migrates":false`},
-		converter: {`"misfits":[` + tags, `"rows":9`},
+		"":                          {`"misfits":[` + orders, tags, `"rows":0`},
+		oneWay(converter, "orders"): {`"misfits":[` + tags, `"migrates":true`},
 	} {
-		data, err := EncodeTrial(shopAt(2, false, fields), 11, "")
+		data, err := EncodeTrial(shopAt(2, false, fields), NewestLanguage, "")
 		got := shown1(t, l.Query(must(t, data, err)))
 		for _, part := range want {
 			if !strings.Contains(got, part) || strings.Contains(got, "b3") {

@@ -106,8 +106,8 @@ func TestPushAfterARollbackAcceptsWhatThatHasLeft(t *testing.T) {
 		l := afterRollback(t, 12)
 		src := desk(2, c.classFields, oneWay(c.fields, "patrons.name"))
 		data, err := EncodeTrial(src, NewestLanguage, "")
-		if got := shown1(t, l.Query(must(t, data, err))); strings.Contains(got, "misfits") ==
-			(c.want == "{") {
+		got := shown1(t, l.Query(must(t, data, err))) // it leaves small conversions to the plan
+		if strings.Contains(got, "misfits") != (c.want != "{" && c.fields == "") {
 			t.Errorf("%v: the trial answers %s", c, got)
 		}
 		l.want(l.pushNewest(src), c.want)

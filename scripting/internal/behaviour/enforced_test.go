@@ -94,8 +94,8 @@ func TestDeclaredRowsAreEnforcedFromVersion13(t *testing.T) {
 
 func TestPushIsRefusedForRowsThatLackTheirType(t *testing.T) {
 	for call, want := range map[string]string{
-		`["put",1,{"item":1}]`: "the row 1, item must be string, got 1; correct them with convert",
-		`["set_last","x"]`:     `the value must be integer, got "x"; correct it in migrate`,
+		`["put",1,{"item":1}]`: "the row 1, item must be string, got 1",
+		`["set_last","x"]`:     `the value must be integer, got "x"`,
 	} {
 		l := installedIn(t, enforcedSource(), 12)
 		l.expect(call, "null")
@@ -118,16 +118,6 @@ func TestTimersAndCallbacksHaveTheirTypes(t *testing.T) {
 	l.want(l.pushNewest(enforcedSource("version = 1", "version = 3")), "{")
 	l.fireNext()
 	l.expect(`["last"]`, "7")
-}
-
-func TestTypesSurviveAnAdditionToTheHistory(t *testing.T) {
-	l := installedIn(t, enforcedSource("version = 1", "version = 2"), 13)
-	l.want(l.historyOf(Earlier{Source: enforcedSource(), Language: 13}), "{")
-	v, _ := l.View()
-	defer v.Release()
-	if l.Admit(encode(t, "place")) == nil || v.Query(encode(t, "echo")).Failure == nil {
-		t.Error("a call without its arguments is accepted")
-	}
 }
 
 func TestTypesAboveAWrapperAreAMistakeOnlyInOwnFunctions(t *testing.T) {

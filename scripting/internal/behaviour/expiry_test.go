@@ -114,11 +114,11 @@ func TestOneEntryRemovesAllThatIsDue(t *testing.T) {
 // TestTimesAreForgottenByAScriptWithoutThem: rows that it wrote must not go by old times.
 func TestTimesAreForgottenByAScriptWithoutThem(t *testing.T) {
 	m := newMachine(t, leasesSource())
-	next := func(index, version int64, options string) {
+	next := func(index, version int64, options, list string) {
 		t.Helper()
 		src := Source{Name: "leases.lua", Text: []byte(`local rows = state.map("rows", ` + options + `)
 return {name = "leases", version = ` + string('0'+rune(version)) + `, commands = {
-  set = function(k, v) rows:set(k, v) end }}`)}
+  set = function(k, v) rows:set(k, v) end }, migrations = {` + list + `}}`)}
 		running, _ := m.Running()
 		push, err := EncodePushIn(src, running.Hash, NewestLanguage)
 		if err != nil {
@@ -129,12 +129,13 @@ return {name = "leases", version = ` + string('0'+rune(version)) + `, commands =
 		}
 	}
 	apply(t, m, []core.Entry{timedEntry(1, 10, encode(t, "put", 1, 1, 100))})
-	next(2, 2, `{expires = true}`)
+	next(2, 2, `{expires = true}`, "")
 	if at, ok := m.NextExpiry(); at != 100 || !ok {
 		t.Errorf("a script that declares them keeps the times: got %d", at)
 	}
-	next(3, 3, `{}`)
-	next(4, 4, `{expires = true}`)
+	const forgets = `{ name = "m", discards = { "rows@expires" } }`
+	next(3, 3, `{}`, forgets)
+	next(4, 4, `{expires = true}`, forgets)
 	if at, ok := m.NextExpiry(); ok {
 		t.Errorf("the row goes at %d, want never", at)
 	}

@@ -159,8 +159,8 @@ func TestWhatARowOwnedIsFreedLittleByLittle(t *testing.T) {
 }
 
 // TestNoScriptLosesRowsWithinRows: one that would is refused, unless they are gone.
-func TestNoScriptLosesRowsWithinRows(t *testing.T) {
-	m := newMachine(t, shelvesSource())
+func TestNoOldScriptLosesRowsWithinRows(t *testing.T) {
+	m := machineIn(t, shelvesSource(), oldLanguage)
 	index := int64(0)
 	enter := func(data []byte) core.Result {
 		index++
@@ -171,7 +171,7 @@ func TestNoScriptLosesRowsWithinRows(t *testing.T) {
 		running, _ := m.Running()
 		src := Source{Name: "shelves.lua", Text: []byte(declarations + `
 return {name = "shelves", version = 2, commands = {f = function() end}}`)}
-		data, err := EncodePushIn(src, running.Hash, NewestLanguage)
+		data, err := EncodePushIn(src, running.Hash, oldLanguage)
 		if err != nil {
 			t.Fatal(err)
 		}

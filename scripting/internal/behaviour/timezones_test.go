@@ -1,7 +1,6 @@
 package behaviour
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -228,13 +227,11 @@ func TestFollowedQueryRunsAgainWithNewZoneRules(t *testing.T) {
 }
 
 func TestTrialOfConversionHasTheZoneRules(t *testing.T) {
-	l := installedIn(t, office(1, "", tokyo), 9)
-	l.fireNext()
+	l := installedIn(t, ledger(1, "", ""), NewestLanguage)
+	l.call("fill", 1, manyRows)
 	l.do(tokyoAt(t, "2030a", 7))
-	next := office(2, withTime, tokyo)
-	next.Text = bytes.Replace(next.Text, []byte("internal ="), []byte(`convert = { runs = function()
-		error("ahead by " .. offset("Asia/Tokyo")) end }, internal =`), 1)
-	l.wantAnswer("ahead by 7", trialQuery, next.Name, next.Text, 9, "")
+	next := ledger(2, "", oneWay(converting(`error(time.format(0, "Asia/Tokyo"))`)))
+	l.wantAnswer("+07:00", trialQuery, next.Name, withTime+string(next.Text), NewestLanguage, "")
 }
 
 func TestStatusHasTheZonesInUse(t *testing.T) {

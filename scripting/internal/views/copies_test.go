@@ -24,7 +24,8 @@ func TestCopyWaitsForTheMemoryOfOthers(t *testing.T) {
 
 func TestInvariantCheckCountsTheCopiesOfOtherMachines(t *testing.T) {
 	v := newView(t, installed.NewestLanguage)
-	next := counter(2, "convert = { rows = function(row) return row end }, invariant = function() end")
+	next := counter(2, `invariant = function() end, migrations = {
+		{ name = "m", convert = { rows = function(row) return row end }, rollback = false } }`)
 	query := []any{names.Invariant, "m.lua", next, installed.NewestLanguage}
 	if f := ask(t, v, nil, query...).Failure; f != nil || stateCopies.bytes.Load() != 0 {
 		t.Fatalf("got %v with %d bytes still reserved", f, stateCopies.bytes.Load())
