@@ -165,7 +165,7 @@ sim-roster: ## simulate joins, promotions and exchanges of voters with faults: S
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
 sim-deploys: ## push, roll back and restore tenants against a model of their rows: SEED=first SEEDS=number
-	cd cli/internal/cmd/script && $(GOTEST) -timeout 60m -v -run '^TestDeploysAgainstAModel$$' -args \
+	cd cli/internal/lab/deploys && $(GOTEST) -timeout 60m -v -run '^TestDeploysAgainstAModel$$' -args \
 		-deploys.first $(or $(SEED),1) -deploys.seeds $(or $(SEEDS),200)
 
 whole: ## run whole nodes with drawn loads and faults: SEED=first SEEDS=number WITH=parts WITHOUT=parts ONLY=parts LOG=1
