@@ -19,7 +19,6 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
@@ -93,9 +92,9 @@ type Config struct {
 	Machine    Plugin   // default lua
 	APIs       []Plugin // client APIs; default all that are built in
 
-	// OptionsOf returns the options of a plugin that is not chosen, such as the store whose log is
-	// converted; default: it has its defaults.
-	OptionsOf func(kind plugins.Kind, name string) map[string]string
+	// OptionsOf returns the options of the former store, whose log is converted to Store; default: it
+	// has its defaults.
+	OptionsOf func(store string) map[string]string
 
 	Seed            uint64        // seeds all random choices; default random
 	Tick            time.Duration // the unit of the next two; default 10ms

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
@@ -29,7 +31,10 @@ func (c Config) claimDir(
 	isNamed := !c.isDefaultStore || c.Store.Name != defaults.Store       // also after Complete
 	former := c
 	if err == nil && isNamed && found.Store != c.Store.Name {
-		former.Store = Plugin{found.Store, c.unchosen(plugins.Store, found.Store)}
+		former.Store = Plugin{Name: found.Store}
+		if c.OptionsOf != nil {
+			former.Store.Options = c.OptionsOf(found.Store)
+		}
 	}
 	r, err := former.openSettled(disk)
 	if err != nil || former.Store.Name == c.Store.Name {
@@ -52,14 +57,6 @@ func (c Config) claimDir(
 	// The cause is not wrapped: on a full disk the node would try again for ever.
 	return nil, mismatch("Store", "the log cannot be converted to store %s: %v. To start as before, "+
 		"set %s to %s", to, err, Field("Store"), from)
-}
-
-// unchosen returns the options of a plugin that is not chosen.
-func (c Config) unchosen(kind plugins.Kind, name string) map[string]string {
-	if c.OptionsOf == nil {
-		return nil
-	}
-	return c.OptionsOf(kind, name)
 }
 
 // openSettled is openRecords, and deletes the log that a conversion has replaced or not finished.
@@ -102,7 +99,7 @@ func (c Config) convert(
 	need := 2 * (a.Bytes + entryOverhead*int64(a.Entries))
 	if spare, isKnown := disk.Spare(); isKnown && spare < need {
 		return a, fmt.Errorf("the copy needs up to %v, and the disk has %v free beyond its reserve",
-			plugins.Bytes(need), plugins.Bytes(spare))
+			humanize.IBytes(uint64(need)), humanize.IBytes(uint64(spare)))
 	}
 	if err := prepareMachineDir(former, machineDir, store); err != nil {
 		return a, err

@@ -187,8 +187,8 @@ func TestFormerStoreGetsItsOptions(t *testing.T) {
 	c.start("away")
 	c.Store.Options, options["dropped"] = nil, "a torn write"
 	c.refuses("wal", "dir is missing")
-	c.OptionsOf = func(kind plugins.Kind, name string) map[string]string {
-		return map[string]map[string]string{"store away": options}[string(kind)+" "+name]
+	c.OptionsOf = func(store string) map[string]string {
+		return map[string]map[string]string{"away": options}[store]
 	}
 	if got := c.start("wal").Files.Dropped; got != options["dropped"] {
 		t.Errorf("got dropped write %q, want %q", got, options["dropped"])
@@ -206,7 +206,7 @@ func TestConversionSparesTheFilesOfAMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Store.Options = nil
-	c.OptionsOf = func(plugins.Kind, string) map[string]string { return options }
+	c.OptionsOf = func(string) map[string]string { return options }
 	c.refuses("wal", "machine ticks may have files in "+options["dir"])
 }
 
@@ -233,8 +233,8 @@ func TestNodeIsLiveAndCanBeStoppedWhileItConverts(t *testing.T) {
 		}
 		return nil
 	}), vfs.OpWrite)
-	if err := Run(ctx, config); err != nil || ctx.Err() == nil {
-		t.Fatalf("got %v, and %v of the context", err, ctx.Err())
+	if _, err := Start(ctx, config); !errors.Is(err, context.Canceled) {
+		t.Fatalf("got %v, want context.Canceled", err)
 	}
 	c.start("bbolt")
 }

@@ -95,8 +95,8 @@ func (o Options) config(c *settings) (server.Config, error) {
 		APITLS:     tlsflags.API(c.Context), Insecure: c.Bool("insecure"),
 		PeerTLS: tlsflags.Peers(c.Context), CheckFiles: c.Duration("check-files"),
 		AutoInit: c.Bool("auto-init"),
-		OptionsOf: func(kind plugins.Kind, name string) map[string]string {
-			return choice(c.Context, kind, name).Options
+		OptionsOf: func(store string) map[string]string {
+			return choice(c.Context, plugins.Store, store).Options
 		},
 	}
 	if _, isSet := c.origins["store"]; !isSet {

@@ -82,7 +82,7 @@ func TestStoreIsNamedOnlyIfItIsSet(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, _, _ := run(t, "--id 1 --config c.ini")
-	if former := got.OptionsOf("store", "bbolt"); got.Store.Name != "wal" || former["map"] != "1MiB" {
+	if former := got.OptionsOf("bbolt"); got.Store.Name != "wal" || former["map"] != "1MiB" {
 		t.Errorf("got %+v, and %v for bbolt", got.Store, former)
 	}
 	got, _, _ = run(t, "--id 1 --store.wal.segment 1MiB")

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"os"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/process/container"
@@ -22,6 +23,10 @@ func supervised(ctx context.Context, c server.Config) error {
 	health := container.Announce(c.Log)
 	defer health.Close()
 	n, err := server.Start(ctx, c)
+	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+		c.Log.Info("node is stopping before it has started")
+		return nil
+	}
 	if n == nil {
 		return err
 	}

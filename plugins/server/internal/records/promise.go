@@ -2,14 +2,14 @@ package records
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core/sleep"
 )
 
 // ErrInterrupted is the error of a start whose context has ended. Nothing has changed then.
-var ErrInterrupted = errors.New("the node was stopped while it was starting")
+var ErrInterrupted = fmt.Errorf("the node was stopped while it was starting: %w", context.Canceled)
 
 // Promise sets how long the next incarnation refuses votes after its start, and after a message
 // from a leader. If the previous incarnation has promised more, a leader may still rely on that, so
