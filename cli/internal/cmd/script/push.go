@@ -139,10 +139,11 @@ type pushing struct {
 
 // run pushes the source to the machines of o.
 func (p *pushing) run(ctx context.Context, o connect.Options, r *rollout) error {
-	p.hash, p.isRepeatable = hashOf(p.src), r.isRepeatable || p.isBuiltIn && !p.forces
 	if p.language == 0 {
 		p.language = o.ScriptLanguage(ctx)
 	}
+	p.src = scripting.BuiltInFor(p.src, p.language)
+	p.hash, p.isRepeatable = hashOf(p.src), r.isRepeatable || p.isBuiltIn && !p.forces
 	return r.run(ctx, o, func() (_ operation, err error) {
 		if p.assume != "" && p.language < ledgerLanguage {
 			return nil, needsLedger("a push takes no --assume")
