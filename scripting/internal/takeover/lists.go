@@ -18,8 +18,11 @@ func (c *Change) Resolve(v *state.View) (f *core.Failure) {
 	isReplay := c.Target == nil && c.Next.Version == c.Old.Version // of the running version
 	switch {
 	case c.Next.HasOldFields() && !c.IsRollback && !isReplay:
-		return refuse("migrate, convert and rollback now belong to a migration",
-			"push the script in the newest language, which prints their new form")
+		next := "push the script in the newest language, which prints their new form"
+		if c.HasNoLedger {
+			next = "run tidelock cluster upgrade; a push then prints their new form"
+		}
+		return refuse("migrate, convert and rollback now belong to a migration", next)
 	case c.HasNoLedger, c.Next.IsFirst:
 		return nil
 	case c.IsRollback:

@@ -149,6 +149,9 @@ func (p *pushing) run(ctx context.Context, o connect.Options, r *rollout) error 
 			return nil, needsLedger("a push takes no --assume")
 		}
 		if p.declared, err = describe(p.src, p.language); err != nil {
+			if newest, _ := describe(p.src, ledgerLanguage); newest.Migrations != nil {
+				return nil, needsLedger("a script cannot have migrations")
+			}
 			// The machine refuses a script from before migrations, with the list that fits its version.
 			if _, old := describe(p.src, min(p.language, ledgerLanguage-1)); old != nil {
 				return nil, exit.Mark(err, exit.ErrRefused)
@@ -184,7 +187,12 @@ func describe(src scripting.Source, language uint32) (declared deploy.Running, _
 
 func (p *pushing) isDone(s deploy.Kept) bool { return s.Hash == p.hash && p.isRepeatable }
 
-func (p *pushing) nothingToDo(deploy.Kept) string { return "the newest version is already running" }
+func (p *pushing) nothingToDo(deploy.Kept) string {
+	if p.isBuiltIn && p.language < ledgerLanguage {
+		return "a later version needs tidelock cluster upgrade"
+	}
+	return "the newest version is already running"
+}
 
 func (p *pushing) undo(s deploy.Kept) (flag string, value int) { return "--to", s.Version }
 

@@ -264,6 +264,8 @@ func TestClusterBeforeItsUpgradeHasOnlyThePlainRollback(t *testing.T) {
 	for _, line := range []string{
 		"rollback --to=1", "rollback --plan", "rollback --discard=rows",
 		"push --assume=m " + script(t, app(4, "")),
+		"push " + script(t, app(4, `migrations = { { name = "start", since = 3 } },`)),
+		"push " + script(t, app(4, "migrate = function() end,")),
 	} {
 		got := f.on("t-1", strings.Fields(line)...)
 		if got.Code != exit.Failed || !strings.Contains(got.Out, "tidelock cluster upgrade") {
