@@ -9,7 +9,6 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
-	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/stats"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -21,7 +20,8 @@ import (
 // It then receives the rows that the real call has written, so every call begins on the real state,
 // and one difference does not spread to later calls.
 //
-// It has a copy of the rows, since its indexes may differ. It borrows the real events and timers.
+// It has a copy of the rows, since its indexes and their form may differ. It borrows the real
+// events and timers.
 type candidate struct {
 	side
 	script   *installed.Script
@@ -38,8 +38,16 @@ func newCandidate(m tap.Machine, src scripting.Source, e *core.Entry) (*candidat
 	running, real := m.Running()
 	allowed := running.AllowsSameVersion
 	running.AllowsSameVersion = true
-	next, s, f := running.LoadNext(src.Name, src.Text, m.Language(),
-		installed.LocalLinks(running.Open), func() bool { return false })
+	load := func(language uint32) (*installed.Script, *script.Script, *core.Failure) {
+		return running.LoadNext(src.Name, src.Text, language, installed.LocalLinks(running.Open),
+			func() bool { return false })
+	}
+	next, s, f := load(m.Language())
+	if f != nil && m.Language() < scripting.NewestLanguage { // the cluster may be upgraded since
+		if later, ls, lf := load(scripting.NewestLanguage); lf == nil {
+			next, s, f = later, ls, nil
+		}
+	}
 	running.AllowsSameVersion = allowed
 	if f != nil {
 		return nil, f
@@ -48,27 +56,12 @@ func newCandidate(m tap.Machine, src scripting.Source, e *core.Entry) (*candidat
 	if f != nil {
 		return nil, f
 	}
-	convertLaterRows(s, real, space)
 	realSpace, fx := m.State()
 	c := &candidate{side: side{s, space, fx, new(journal.Reader)}, script: next}
 	c.newHeaders = map[string]bool{}
 	c.mirror = newMirror(realSpace, real, space, s)
+	c.mirror.finishConversions()
 	return c, nil
-}
-
-// convertLaterRows begins the conversions that a push leaves out because the map is empty. The real
-// script goes on writing rows of the old form, which the candidate has to read in its own.
-func convertLaterRows(s, real *script.Script, space *state.Space) {
-	for _, c := range s.Companions {
-		number := real.Number(s.Collections[c.Of].Name)
-		if c.What != script.Converting || number < 0 || space.Live().Len(c.At) > 0 {
-			continue
-		}
-		if s.Version > real.Version || !real.Collections[number].Converts { // else it runs already
-			space.Set(c.At, s.Single, script.Conversion{}.Encode())
-		}
-	}
-	space.Commit()
 }
 
 // try runs a call that the real script is about to run, and undoes it. It calls inspect before
@@ -102,6 +95,7 @@ func (c *candidate) try(
 	}
 	var err error
 	c.s, err = c.script.NewInterpreter()
+	c.mirror.s = c.s
 	return o, err
 }
 

@@ -30,18 +30,17 @@ type Report struct {
 	Groups  []Group `json:"groups"`  // the largest first
 
 	NotRun         []string `json:"not_run"`         // commands and routes of the candidate
-	Migrated       bool     `json:"migrated"`        // its function migrate has run
+	Migrated       bool     `json:"migrated"`        // the migrate of a new migration has run
 	OtherSchedules bool     `json:"other_schedules"` // its schedules are not the real ones
 
 	// NewHeaders are those that only its routes list. The log lacks them, so no call has got any.
 	NewHeaders []string `json:"new_headers,omitempty"`
-	// OldForm has, by map, the first entry in which it has written a row that its own convert would
-	// change. No conversion reaches such a row.
+	// OldForm is always empty.
 	OldForm map[string]core.Index `json:"old_form,omitempty"`
 
-	// Writes is what its convert and migrate would do to the rows after the last entry.
+	// Writes is what its new migrations would do to the rows after the last entry.
 	Writes reserved.Writes `json:"writes,omitempty"`
-	// Refusal says why a push after the last entry would be refused because of these functions.
+	// Refusal says why a push after the last entry would be refused because of them.
 	Refusal string `json:"refusal,omitempty"`
 }
 
@@ -100,7 +99,8 @@ func (c *Comparison) Next(e *core.Entry) {
 	c.waits = c.refusal != nil && isConverting(c.real())
 	if c.refusal == nil {
 		s := c.candidate.s
-		c.report.Migrated = s.Has(script.Migrate) && s.Version > real.Version
+		c.report.Migrated = slices.ContainsFunc(c.candidate.mirror.newMigrations(),
+			func(m script.Migration) bool { return m.Migrates })
 		c.report.OtherSchedules = !slices.Equal(s.Schedules, real.Schedules)
 	}
 }
@@ -181,27 +181,8 @@ func (c comparing) EndCall(call *tap.Call, r core.Result) {
 	if name := c.candidate.function; !c.ran[name] && declares(c.candidate.s, name) {
 		c.ran[strings.Clone(name)] = true
 	}
-	c.findOldForms(call.Entry.Index)
 	if len(differences) > 0 {
 		c.add(call.Entry.Index, functionOf(call), differences)
-	}
-}
-
-// findOldForms adds to Report.OldForm the rows of the candidate's last call.
-func (c *Comparison) findOldForms(index core.Index) {
-	for _, row := range c.tried.rows {
-		val := row.After.Value
-		if val == row.Before.Value || c.report.OldForm[row.Collection] != 0 {
-			continue
-		}
-		next, f := convert(c.candidate.s, row.Row, val)
-		if f != nil || next == val || c.tried.isMoved(row) {
-			continue
-		}
-		if c.report.OldForm == nil {
-			c.report.OldForm = map[string]core.Index{}
-		}
-		c.report.OldForm[row.Collection] = index
 	}
 }
 

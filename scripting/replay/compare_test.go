@@ -2,7 +2,6 @@ package replay_test
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -264,15 +263,20 @@ func TestRowsAreComparedInTheFormOfTheCandidate(t *testing.T) {
 	p.call("open", "c") // 5
 	p.call("pay", "c")
 	converts := func(body string, edits ...string) scripting.Source {
-		return p.edited(append(edits, "version = 1,",
-			"version = 2, convert = { orders = function(o) "+body+" return o end },")...)
+		return p.edited(append(edits, "version = 1,", converting(body))...)
 	}
-	p.differs(converts("o.tags = o.tags or {}"), 4)
+	p.differs(converts("o.n = (o.n or 0) + 1", `status = "open"`, `status = "open", n = 1`), 4)
 	p.differs(converts("o.state, o.status = o.state or o.status", "status = \"open\"",
 		"state = \"open\""), 4)
 	// No conversion follows the script's own write, so the field stays missing.
 	p.differs(converts(`o.status = o.status or "open"`, `, status = "open"`, ""), 4,
 		"5 open: orders.status")
+}
+
+// converting returns the fields of a version 2 with a statement that converts an order.
+func converting(statement string) string {
+	return `version = 2, migrations = { { name = "m", rollback = false, discards = { "orders" },
+	  convert = { orders = function(o) ` + statement + ` return o end } } },`
 }
 
 func TestMigrateRunsBeforeTheFirstCall(t *testing.T) {
@@ -281,8 +285,9 @@ func TestMigrateRunsBeforeTheFirstCall(t *testing.T) {
 	p.call("token")
 	p.call("open", "b")
 	p.call("open", "c")
-	migrates := p.edited("version = 1,", `version = 2, migrate = function()
-    total:set(10) emit("migrated", 1) timer.at(1, "tick") mail:call(random:token()) end,`)
+	migrates := p.edited("version = 1,", `version = 2, migrations = { { name = "m", rollback = false,
+    discards = { "total" }, migrate = function() if orders:len() == 0 then return end
+    total:set(10) emit("migrated", 1) timer.at(1, "tick") mail:call(random:token()) end } },`)
 	if r := p.differs(migrates, 3, "4 open: result, total"); !r.Migrated {
 		t.Errorf("got %+v", r)
 	}
@@ -311,29 +316,6 @@ func TestComparisonBeginsAgainAfterAPushOrRollback(t *testing.T) {
 	}
 	p.explain(replay.Options{})
 	p.explain(replay.Options{Script: &third})
-}
-
-func TestConversionOfTheRunningScriptCausesNoDifference(t *testing.T) {
-	p := deskTape(t)
-	for i := range 5 {
-		p.call("open", fmt.Sprint(i))
-	}
-	second := p.edited("version = 1,", `version = 2, convert = { orders = function(o)
-    o.tags = o.tags or {} return o end },`)
-	p.push(second) // 7
-	p.call("take", "0")
-	p.call("open", "1") // without tags, for ever
-	p.call("take", "1")
-	p.call("pay", "2")
-	p.advance(1) // 12 converts the others
-	p.call("take", "1")
-	p.call("take", "3")
-	p.differs(second, 1)
-	p.explain(replay.Options{})
-	r := p.differs(p.edited("version = 1", "version = 3"), 1)
-	if !r.AwaitedConversion || r.Calls != 2 {
-		t.Errorf("got %+v without convert", r)
-	}
 }
 
 func TestCandidateFollowsANewSeed(t *testing.T) {

@@ -200,37 +200,16 @@ func (d *differ) compareRows(was, now []journal.Change) {
 	}
 }
 
-// compareRow compares a real row with the result of the candidate's change. What the candidate
-// itself writes is not converted afterwards, so its convert must not hide a fault in that.
+// compareRow compares a real row with the result of the candidate's change.
 func (d *differ) compareRow(was journal.Content, c journal.Change) {
 	row, now := c.Row, c.After
-	if val := now.Value; was.Value != val {
-		if val == c.Before.Value {
-			val = d.converted(row, val)
-		}
-		d.compareValues(row.Collection, undo.Show(row), decode(d.converted(row, was.Value)), decode(val))
+	if was.Value != now.Value {
+		d.compareValues(row.Collection, undo.Show(row), decode(was.Value), decode(now.Value))
 	}
 	if was.Expires != now.Expires && was.Value != "" && now.Value != "" {
 		d.all = append(d.all, Difference{"the expiry in " + row.Collection, undo.Show(row) + " expires",
 			showExpiry(was.Expires, d.entry), showExpiry(now.Expires, d.entry)})
 	}
-}
-
-// converted returns a value in the form that the candidate gives it, or as it is if that fails.
-func (d *differ) converted(row journal.Row, val string) string {
-	if next, f := convert(d.candidate, row, val); f == nil {
-		return next
-	}
-	return val
-}
-
-// convert passes a value through the function convert of its map, if a script has one.
-func convert(s *script.Script, row journal.Row, val string) (string, *core.Failure) {
-	number := s.Number(row.Collection)
-	if val == "" || number < 0 || !s.Collections[number].Converts {
-		return val, nil
-	}
-	return s.Convert(number, state.Pair{Key: row.Key, Val: val})
 }
 
 // compareLists compares events, timers or requests. It pairs those of the same name in order. Two

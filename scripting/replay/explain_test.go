@@ -24,12 +24,15 @@ func (r *undoRig) explainLast() Explanation {
 
 func TestExplainRollback(t *testing.T) {
 	const head = `local kv = state.map("kv")
-		return { name = "s", commands = { none = function() end }, `
+		return { name = "s", commands = { put = function() kv:set("b", 1) end }, `
 	for body, rows := range map[string]int{
 		`kv:set("a", 1)`: 1, `pcall(error, "x") kv:set("a", 1)`: 1, `kv:set("a", 1) fail("no")`: 0,
 	} {
 		r := newUndoRig(t, head+`version = 1 }`, scripting.NewestLanguage)
-		r.push(head + `version = 2, rollback = function() ` + body + ` end }`)
+		r.push(head + `version = 2, migrations = { { name = "m", discards = { "kv" },
+			migrate = function() kv:delete("a") end,
+			rollback = function() if kv:has("b") then ` + body + ` end end } } }`)
+		r.call("put")
 		r.send(r.encoded(scripting.EncodeRollback(sha256.Sum256(r.source.Text))))
 		got := r.explainLast().Calls
 		if len(got) != rows || rows > 0 && (got[0].Kind != Migration || len(got[0].Lines) != rows) {

@@ -1,11 +1,9 @@
 package replay_test
 
 import (
-	"maps"
 	"slices"
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
@@ -51,20 +49,4 @@ func TestRenamedVariableInACrashIsNoDifference(t *testing.T) {
 		scripting.NewestLanguage)
 	p.fails("error", p.encode("crash"))
 	p.differs(p.edited("local row return row.y", "local order return order.y"), 1)
-}
-
-func TestRowsThatAreStillWrittenInTheOldFormAreNamed(t *testing.T) {
-	const convert = `convert = { orders = function(o) o.cur = o.cur or "EUR" return o end }, ` +
-		`limits = {`
-	p := deskTape(t)
-	p.call("open", "a", "tea")
-	r := p.differs(p.edited("limits = {", convert), 1)
-	if !maps.Equal(r.OldForm, map[string]core.Index{"orders": 2}) {
-		t.Errorf("got %v, want orders in entry 2", r.OldForm)
-	}
-	const withCurrency = `status = "open", cur = "EUR"`
-	r = p.differs(p.edited("limits = {", convert, `status = "open"`, withCurrency), 1)
-	if r.OldForm != nil {
-		t.Errorf("got %v for a script that writes the new form", r.OldForm)
-	}
 }

@@ -3,7 +3,6 @@ package replay
 import (
 	"encoding/binary"
 	"slices"
-	"strings"
 
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
@@ -18,7 +17,8 @@ import (
 // id, which begins with tap.UnusedIndex and so is never that of another owner.
 type mirror struct {
 	from, to *state.Space
-	s        *script.Script // the candidate's declarations
+	s        *script.Script // the candidate's
+	level    int            // the number of its migrations that the real rows have had
 
 	shared   map[string]numbers // the collections that follow the real ones, by name
 	isShared []bool             // the same, by the candidate's numbers
@@ -31,14 +31,11 @@ type mirror struct {
 type numbers struct{ from, to int }
 
 func newMirror(from *state.Space, real *script.Script, to *state.Space, s *script.Script) mirror {
-	m := mirror{from: from, to: to, s: s, shared: map[string]numbers{}}
+	m := mirror{from: from, to: to, s: s, level: firstNew(s, real), shared: map[string]numbers{}}
 	for number, name := range s.Names() {
-		// The candidate has a conversion of its own, which takes no step.
 		at := slices.Index(real.Names(), name)
-		isShared := at >= 0 && !strings.HasSuffix(name, script.Converting) &&
-			!strings.HasSuffix(name, script.Written)
-		m.isShared = append(m.isShared, isShared)
-		if isShared {
+		m.isShared = append(m.isShared, at >= 0)
+		if at >= 0 {
 			m.shared[name] = numbers{at, number}
 		}
 	}
@@ -88,14 +85,11 @@ func (m *mirror) copyWrites() {
 			return
 		}
 		for _, c := range m.s.Companions {
-			switch {
-			case c.Of == at.to && c.What == script.Written:
-				m.to.Set(c.At, key, nil)
-			case c.At == at.to && c.What == script.RowIDs:
+			if c.At == at.to && c.What == script.RowIDs {
 				m.movePrivate(c, key, script.RowOf(val))
 			}
 		}
-		m.to.Set(at.to, key, script.Raw(val))
+		m.to.Set(at.to, key, script.Raw(m.converted(at.to, state.Pair{Key: w.Key, Val: val}, m.level)))
 	})
 	m.copied = m.from.Mark()
 }

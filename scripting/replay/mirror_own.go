@@ -106,14 +106,12 @@ func (m *mirror) writeRow(r *ownRow) {
 	if ok && !m.isShared[r.number] {
 		m.to.Set(r.number, key, script.Raw(r.val))
 	}
-	val, exists := m.to.Live().Get(r.number, key)
+	_, exists := m.to.Live().Get(r.number, key)
 	if !ok || !exists {
 		return // the real call has left no such row, or no such owner
 	}
 	for _, n := range r.notes {
-		if n.What != script.Written || val == r.val { // else the row still needs its conversion
-			m.to.Set(n.At, key, script.Raw(n.val))
-		}
+		m.to.Set(n.At, key, script.Raw(n.val))
 	}
 }
 

@@ -128,6 +128,7 @@ return { name = "s", version = 1, commands = {
 	p.call("add", "b") // it makes the first id of its entry, as migrate does
 	p.call("add", "a")
 	p.differs(p.edited("return {", `local tags = state.map("tags", { of = owners }) return {`,
-		"version = 1,", `version = 2, migrate = function() tags:of("a"):set("tag", 1) end,`,
+		"version = 1,", `version = 2, migrations = { { name = "tag", rollback = false,
+		  migrate = function() if owners:has("a") then tags:of("a"):set("tag", 1) end end } },`,
 		"items:of(key):set", `assert(tags:of(key):has("tag") == (key == "a")) items:of(key):set`), 3)
 }

@@ -93,14 +93,6 @@ func (x side) revisedSince(mark int) (rows []journal.Row) {
 	return rows
 }
 
-// isMoved reports whether an inner row has only got another owner, as by a rename of that.
-func (w *writes) isMoved(row journal.Change) bool {
-	return row.Owner != "" && slices.ContainsFunc(w.rows, func(c journal.Change) bool {
-		return c.Collection == row.Collection && c.Key == row.Key && c.After.Value == "" &&
-			c.Before.Value == row.After.Value
-	})
-}
-
 func (w *writes) isEmpty() bool {
 	return len(w.rows)+len(w.Events)+len(w.Timers)+len(w.Cancelled)+len(w.requests) == 0
 }

@@ -165,7 +165,8 @@ func harmlessEdits(t *testing.T, src scripting.Source) map[string]scripting.Sour
 		}),
 		"an index": editedFirst(t, src, declared+`(\)|, \{( indexes = \{)?)`, indexed),
 		"convert": editedFirst(t, src, `\bversion = (\d+),`,
-			`version = 1$1, convert = { `+string(first[1])+` = function(row) return row end },`),
+			`version = 1$1, migrations = { { name = "same", rollback = false,
+			  convert = { `+string(first[1])+` = function(row) return row end } } },`),
 	}
 }
 

@@ -54,6 +54,7 @@ func (t *twin) end(call *tap.Call, r core.Result) (_ []Difference, isCompared bo
 		return nil, false
 	}
 	real := t.real().outcomeOf(t.began, r)
+	real.rows = c.mirror.convertedChanges(real.rows)
 	return append(differencesOf(&real, &t.tried, t.real().s, c.s, call), c.otherInput...), true
 }
 
