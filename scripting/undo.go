@@ -23,10 +23,7 @@ func (m *Machine) undo(e *core.Entry, a *requests.Arguments) (core.Result, error
 		if len(hashes)%8 != 0 {
 			a.Reject("a hash must have 8 bytes")
 		}
-		migrated := 0
-		if m.level >= core.LevelLeftMigrations && a.Left() > 0 {
-			migrated = int(a.Whole())
-		}
+		migrated := m.readMigratedOfGuard(a)
 		if failure := a.End(); failure != nil {
 			return core.Result{Failure: failure}, nil
 		}

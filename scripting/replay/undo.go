@@ -9,16 +9,15 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
-	"github.com/tidelock-raft/tidelock/scripting/internal/effects"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
-	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
-// Selection names the calls that an undo takes back. A push or a rollback counts as a call of @push
-// or @rollback, and a step of a conversion as one of @convert. A push selects its conversion too.
+// Selection names the calls that an undo takes back. A push, a rollback and a step of a conversion
+// are no calls: the data must keep the migrations of the running script.
 type Selection struct {
 	From, To core.Index // both included
 	Command  string     // only calls of this function; empty: all
@@ -59,13 +58,12 @@ func selectionOf(name string) (s Selection) {
 	return s
 }
 
-func (s *Selection) selects(w *writer) bool {
-	has := func(index core.Index, function string) bool {
-		return index != 0 && s.From <= index && index <= s.To &&
-			(s.Command == "" || s.Command == function)
-	}
-	return w.kind != Expiry && w.kind != "" && (s.User == "" || s.User == w.user) &&
-		(has(w.index, w.function) || has(w.push, w.function) || has(w.push, reserved.Push))
+func (s *Selection) selects(w *writer) bool { return w.isCall() && s.covers(w) }
+
+// covers reports whether a writer is in the range, and passes the filters.
+func (s *Selection) covers(w *writer) bool {
+	return s.From <= w.index && w.index <= s.To && (s.Command == "" || s.Command == w.function) &&
+		(s.User == "" || s.User == w.user)
 }
 
 // keptByKV are the collections of the built-in kv that are never undone. A fencing token must not
@@ -80,10 +78,8 @@ type Undo struct {
 	selection Selection
 	running   *installed.Script
 	script    *script.Script // of running
-	previous  *script.Script // that ran before it; nil: none has since Selection.From
-	pusher    string         // the user who has installed it, if that was played
 	entry     core.Entry     // the last one, without its data
-	executing func() (_ core.Index, function, user string)
+	forms     forms
 
 	targets map[journal.Row]*target
 	ordered []*target                // as they were found
@@ -97,8 +93,8 @@ type Undo struct {
 
 	// These wait for the end of their entry, when the script may run and a new one is known.
 	migrations []*event
-	converted  []*event  // calls of others, with the rows that they have found unconverted
-	unchecked  []*target // found during a conversion; see checkForm
+	unchecked  []*target   // found during a conversion; see checkConverted
+	before     *state.View // of the rows before the entry, if unchecked may need it
 
 	report  Plan                 // the parts that are counted while entries are played
 	calls   map[caller]int       // the selected ones that have written
@@ -107,9 +103,7 @@ type Undo struct {
 	omitted []Omission           // of rows that are no targets
 	isCut   bool                 // the last step in the log is that of another undo
 
-	first     migration // of the entry Selection.From
 	invariant invariant
-	lastStale *staleness // see untilRollback
 
 	queue    []*target // see Guard
 	step     []*target // guarded
@@ -119,41 +113,20 @@ type Undo struct {
 	entryRows, stepRows int // the most rows of an atomic undo, and of a step of another
 }
 
-// migration is what the migrate of a push has done.
-type migration struct {
-	began       effects.Position      // before its entry
-	collections map[string]*staleness // that it has used
-	hasEffects  bool                  // it has set a timer, or made a request
-}
-
-// target is a row that a selected write has changed.
+// target is a row that a selected call has changed.
 type target struct {
 	journal.Row
-	start                     // the first such write
-	*trail                    // of its Value
-	conflicts []journal.Touch // all that may apply; see undo.Conflicts
-	inner     map[*trail]bool // the rows within it that others have written since
-
-	// A row that a change of the script has changed first is omitted unless the running script can
-	// take it. byCall then replaces start, if a selected call has changed the row too.
-	isOmitted bool
-	byCall    *start
+	journal.Content                 // before the first such call; the row returns to it
+	by              *writer         // that call
+	sum             uint64          // of Content; see Undo.sumOf
+	script          *script.Script  // that has run then
+	isUnconverted   bool            // Content was still waiting for a conversion of that script
+	*trail                          // of its Value
+	conflicts       []journal.Touch // all that may apply; see undo.Conflicts
+	inner           map[*trail]bool // the rows within it that others have written since
 
 	obstacle string // why it cannot be written; empty: it can
 	attempts int
-}
-
-// start is a selected write, and the content to which a row returns.
-type start struct {
-	journal.Content
-	by      *writer
-	sum     uint64     // of Content; see Undo.sumOf
-	before  core.Index // an export before this entry has Content
-	version int        // of the script for which Content is made
-	stale   *staleness // nil: the running script can take Content
-
-	// migrated is the version whose function rollback has replaced Content, if it has a migrate.
-	migrated int
 }
 
 // whole is the rows that a selected call has changed.
@@ -167,10 +140,11 @@ func NewUndo(m *scripting.Machine, s Selection) *Undo {
 	u := &Undo{
 		selection: s, targets: map[journal.Row]*target{}, trails: map[journal.Touch]*trail{},
 		calls: map[caller]int{}, kept: map[journal.Row]bool{}, seed: maphash.MakeSeed(),
-		executing: m.Executing, entryRows: undo.MaxRows, stepRows: stepRows,
+		forms: forms{used: map[string][]string{}}, entryRows: undo.MaxRows, stepRows: stepRows,
 	}
 	u.machine = m.Tap()
 	u.running, u.script = u.machine.Running()
+	u.forms.learn(u.script)
 	u.machine.Listen(undoing{u})
 	return u
 }
@@ -178,8 +152,8 @@ func NewUndo(m *scripting.Machine, s Selection) *Undo {
 // Next prepares for an entry.
 func (u *Undo) Next(e *core.Entry) {
 	u.followScript()
-	if e.Index == u.selection.From {
-		u.first.began = u.real().effects.Position()
+	if real := u.real(); e.Index <= u.selection.To && isConverting(real) {
+		u.before = real.space.View()
 	}
 	u.entry = core.Entry{Position: e.Position, Time: max(e.Time, u.entry.Time)}
 }
@@ -205,41 +179,32 @@ func (u *Undo) addSelected(e *event) {
 			w.hasOthers = true
 		}
 	}
-	if n := len(w.targets); e.by.kind != Conversion && (n > 1 || n == 1 && w.hasOthers) {
+	if n := len(w.targets); n > 1 || n == 1 && w.hasOthers {
 		u.wholes = append(u.wholes, w)
 	}
 }
 
-// addTarget returns the target of a row that a selected write has changed, or nil if the row stays.
+// addTarget returns the target of a row that a selected call has changed, or nil if the row stays.
 func (u *Undo) addTarget(by *writer, c journal.Change) *target {
-	t := u.targets[c.Row]
-	s, number := u.declaring(c.Collection)
-	switch {
-	case t != nil && (!t.isOmitted || t.byCall != nil || !by.isCall()):
+	switch t := u.targets[c.Row]; {
+	case t != nil || u.script.Number(c.Collection) < 0:
 		return t
-	case t != nil:
-		t.byCall = new(u.startOf(by, c))
-	case number < 0:
-		return nil
-	case u.isKept(s, c.Collection):
+	case u.isKept(c.Collection):
 		u.kept[c.Row] = true
 		return nil
-	case by.kind == Migration && c.Before.Value == "" && u.previous.Number(c.Collection) < 0:
-		u.omitted = omit(u.omitted, Omission{Collection: c.Collection, Reason: isNew})
-		return nil
-	default:
-		t = &target{Row: c.Row, start: u.startOf(by, c), isOmitted: !by.isCall()}
-		u.targets[c.Row], u.ordered = t, append(u.ordered, t)
 	}
-	u.follow(s, t, by)
-	if by.isCall() && isUnconverted(u.real(), c.Collection) {
+	t := &target{Row: c.Row, Content: c.Before, by: by, sum: u.sumOf(c.Before), script: u.script}
+	u.targets[c.Row], u.ordered = t, append(u.ordered, t)
+	u.follow(t)
+	if u.before != nil && t.Value != "" {
 		u.unchecked = append(u.unchecked, t)
 	}
 	return t
 }
 
-func (u *Undo) isKept(s *script.Script, collection string) bool {
-	if of := s.Collections[s.Number(collection)].Of; of > 0 && u.isKept(s, s.Collections[of-1].Name) {
+func (u *Undo) isKept(collection string) bool {
+	s := u.script
+	if of := s.Collections[s.Number(collection)].Of; of > 0 && u.isKept(s.Collections[of-1].Name) {
 		return true
 	}
 	return slices.Contains(u.selection.Keep, collection) ||
@@ -248,21 +213,18 @@ func (u *Undo) isKept(s *script.Script, collection string) bool {
 
 // follow watches the conflicts of a row after a write. An owner whose time passes is deleted, so
 // it gets those of a deletion too.
-func (u *Undo) follow(s *script.Script, t *target, since *writer) {
-	t.conflicts = undo.Conflicts(s, &undo.Row{Row: t.Row})
+func (u *Undo) follow(t *target) {
+	t.conflicts = undo.Conflicts(u.script, &undo.Row{Row: t.Row})
 	for _, touch := range t.conflicts {
-		u.watch(touch, since)
+		u.watch(touch, t.by)
 	}
 	t.trail = u.trails[t.conflicts[0]]
 }
 
-// isSame reports whether the selected writes that stand have left the row as it was.
-func (t *target) isSame() bool {
-	return t.selected == nil || t.selected.clock < t.by.clock || t.left == t.sum && !t.isMixed
+// counts reports whether the selected writes that stand have left the row changed.
+func (t *target) counts() bool {
+	return t.selected != nil && t.selected.clock >= t.by.clock && (t.left != t.sum || t.isMixed)
 }
-
-// counts reports whether the row is in the counts of a plan.
-func (t *target) counts() bool { return !t.isOmitted && !t.isSame() }
 
 // isOpen reports whether the row counts, and is not restored.
 func (t *target) isOpen() bool { return t.counts() && t.restored == nil }

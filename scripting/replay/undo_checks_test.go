@@ -220,7 +220,7 @@ func (w *undoWorld) checkDone(s Selection, since int, skips bool, p Plan) {
 func (w *undoWorld) checkPartial(s Selection, got int) {
 	least, most := 0, 0
 	for _, a := range w.acts {
-		if !a.isIn(s) || a.push != 0 {
+		if !a.isIn(s) {
 			continue
 		}
 		var goes, stays, isUnsure bool

@@ -25,7 +25,7 @@ func (r *undoRig) guard(rows ...journal.Row) core.Index {
 			touches = append(touches, journal.Touch{Row: row, Aspect: aspect})
 		}
 	}
-	return r.succeed(undo.EncodeGuard(touches, 0))
+	return r.succeed(undo.EncodeGuard(touches))
 }
 
 // stepOfX returns a step that sets the row x of kv to 1.
@@ -86,7 +86,8 @@ func TestUndoGuardIsEqualAfterAFailedPush(t *testing.T) {
 	r.guard(stepOfX(0).Rows[0].Row)
 	next := r.source
 	next.Text = []byte(strings.Replace(undoScript, "version = 1,",
-		`version = 2, migrate = function() kv:delete("x") fail("no") end,`, 1))
+		`version = 2, migrations = { { name = "m", rollback = false,
+		  migrate = function() kv:delete("x") fail("no") end } },`, 1))
 	r.wantFailure(r.encoded(scripting.EncodePushIn(next, sha256.Sum256(r.source.Text),
 		scripting.NewestLanguage)), "no", "")
 	replica := r.restored(r.node)

@@ -116,9 +116,8 @@ type undoOp struct {
 // undoAct is what a call, a step of an undo or the passing of time has done.
 type undoAct struct {
 	index          core.Index
-	function, user string     // no function: rows have expired
-	undoes         Selection  // by a step
-	push           core.Index // that has begun a conversion
+	function, user string    // no function: rows have expired, or were migrated
+	undoes         Selection // by a step
 	before, after  undoState
 
 	written map[undoKey]bool // also with an equal result
@@ -233,8 +232,7 @@ func (m *undoModel) pass(index core.Index, now int64) {
 }
 
 func (a *undoAct) isIn(s Selection) bool {
-	isInRange := func(index core.Index) bool { return s.From <= index && index <= s.To }
-	return a.function != "" && (isInRange(a.index) || a.push != 0 && isInRange(a.push)) &&
+	return a.function != "" && s.From <= a.index && a.index <= s.To &&
 		(s.Command == "" || s.Command == a.function) && (s.User == "" || s.User == a.user)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
@@ -61,7 +62,7 @@ type Omission struct {
 	Collection string     `json:"collection"`
 	Rows       int        `json:"rows"`
 	Reason     string     `json:"reason"`
-	Before     core.Index `json:"before,omitempty"` // the state before this entry has them; zero: none
+	Before     core.Index `json:"before,omitempty"` // the state before this entry has them
 }
 
 // omit adds a row to a list of omissions.
@@ -70,6 +71,7 @@ func omit(all []Omission, o Omission) []Omission {
 		return x.Collection == o.Collection && x.Reason == o.Reason
 	})
 	if i < 0 {
+		o.Collection = strings.Clone(o.Collection)
 		i, all = len(all), append(all, o)
 	}
 	all[i].Rows, all[i].Before = all[i].Rows+1, min(all[i].Before, o.Before)
@@ -123,7 +125,6 @@ func (u *Undo) Plan(now int64) (Plan, error) {
 	defer func(logged int64) { u.entry.Time = logged }(u.entry.Time)
 	u.entry.Time = max(u.entry.Time, now)
 	u.followScript()
-	u.admit()
 	if err := u.check(u.ordered); err != nil {
 		return Plan{}, err
 	}
@@ -149,15 +150,10 @@ func (u *Undo) Progress() Plan {
 		count(row.Collection, func(c *Counts) *int { return &c.Kept })
 	}
 	p.Omitted = slices.Clone(u.omitted)
-	isUndone := map[string]bool{} // the functions that have changed a row first
 	for _, t := range u.ordered {
 		if t.counts() {
 			count(t.Collection, func(c *Counts) *int { return u.counterOf(t, c) })
 			u.describe(t, &p)
-			isUndone[t.by.function] = true
-		} else if !t.isSame() {
-			reason := cmp.Or(u.unfit(t), "the script has changed since the plan; repeat the undo")
-			p.Omitted = omit(p.Omitted, Omission{t.Collection, 0, reason, t.before})
 		}
 	}
 	p.Stranded, p.Partial = u.countStranded(), u.countPartial()
@@ -171,9 +167,7 @@ func (u *Undo) Progress() Plan {
 		p.Collections = append(p.Collections, Collection{name, *counts[name]})
 	}
 	for from, n := range u.calls {
-		if _, isPart := partOutsideCalls(from.function); !isPart || isUndone[from.function] {
-			p.Calls = append(p.Calls, Calls{from.function, from.user, n})
-		}
+		p.Calls = append(p.Calls, Calls{from.function, from.user, n})
 	}
 	slices.SortFunc(p.Calls, func(a, b Calls) int {
 		return cmp.Or(b.Calls-a.Calls, cmp.Compare(a.Function, b.Function), cmp.Compare(a.User, b.User))
@@ -181,24 +175,8 @@ func (u *Undo) Progress() Plan {
 	return p
 }
 
-// HasReversedMigration reports whether the selection begins with a push that has run migrate, and
-// undos in the played entries have taken back all selected writes to the collections that migrate
-// has used. No undo takes back a timer or a request of migrate.
-func (u *Undo) HasReversedMigration() bool {
-	u.followScript()
-	hasRows := false
-	for _, t := range u.ordered {
-		isOnlyConverted := t.by.kind == Conversion && t.byCall == nil
-		if u.first.collections[t.Collection] == nil || isOnlyConverted {
-			continue
-		}
-		hasRows = true
-		if t.restored == nil && !t.isSame() {
-			return false
-		}
-	}
-	return hasRows && !u.first.hasEffects
-}
+// HasReversedMigration is always false, since no undo takes back a push.
+func (u *Undo) HasReversedMigration() bool { return false }
 
 // HasRestored reports whether the undo has written a state.value.
 func (u *Undo) HasRestored(v Value) bool {
@@ -236,10 +214,9 @@ func (u *Undo) countStranded() (n int) {
 }
 
 func (u *Undo) countPartial() (n int) {
-	stays := func(t *target) bool { return t.isOmitted && !t.isSame() || u.isSkipped(t) }
 	for _, w := range u.wholes {
-		if (w.hasOthers || slices.ContainsFunc(w.targets, stays)) &&
-			slices.ContainsFunc(w.targets, func(t *target) bool { return !stays(t) }) {
+		if (w.hasOthers || slices.ContainsFunc(w.targets, u.isSkipped)) &&
+			slices.ContainsFunc(w.targets, func(t *target) bool { return !u.isSkipped(t) }) {
 			n++
 		}
 	}

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"testing"
 
@@ -19,6 +20,7 @@ type undoRig struct {
 	users   []string // of each entry
 	now     int64    // in milliseconds
 	user    string
+	level   core.FeatureLevel // of new machines; zero: the newest
 }
 
 func newUndoRig(t testing.TB, text string, language uint32) *undoRig {
@@ -47,7 +49,7 @@ func (r *undoRig) newMachine() *scripting.Machine {
 		`return { name = "e", version = 1, commands = { e = function() end } }`,
 	)}, scripting.Config{Readers: 1})
 	r.check(err)
-	m.SetLevel(core.LevelUndo)
+	m.SetLevel(cmp.Or(r.level, core.NewestFeatureLevel()))
 	return m
 }
 

@@ -1,7 +1,6 @@
 package replay
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strings"
@@ -240,18 +239,19 @@ func TestUndoPlanSaysWhatGoesBackAndWhatStays(t *testing.T) {
 
 func TestUndoRefusesRowsOfAnotherForm(t *testing.T) {
 	const (
-		convert = `convert = { rows = function(v) return type(v) == "table" and v or { v } end },`
-		migrate = `migrate = function() for k, v in rows:pairs() do rows:set(k, { v }) end end,`
+		wraps   = `function() for k, v in rows:pairs() do rows:set(k, { v }) end end`
+		migrate = `{ name = "wrap", rollback = false, discards = { "rows" }, migrate = ` + wraps + ` }`
+		another = `{ name = "o", rollback = false, migrate = function() other:len() end }`
+		want    = "the migration 'wrap' has used 'rows' since"
 	)
 	for _, c := range []struct {
-		name, mistake, fields, want string
+		name, mistake, migration, want string
 	}{
-		{"deleted and converted", "clear", convert, "version 2 of the script has converted"},
-		{"created and converted", "order", convert, "version 2 of the script has converted"},
-		{"created and migrated", "order", migrate, "in entry 4 has migrated"},
-		{"deleted, so that migrate finds none", "clear", migrate, "in entry 4 has migrated"},
-		{"a migration of another map", "clear", `migrate = function() other:set(1, 1) end,`, ""},
-		{"a conversion that leaves them", "clear", `convert = { rows = function(v) return v end },`, ""},
+		{"deleted and converted", "clear", undoWrap, want},
+		{"created and converted", "order", undoWrap, want},
+		{"created and migrated", "order", migrate, want},
+		{"deleted, so that migrate finds none", "clear", migrate, want},
+		{"a migration of another map", "clear", another, ""},
 	} {
 		for _, isAfterPlan := range []bool{false, true} {
 			t.Run(fmt.Sprint(c.name, " ", isAfterPlan), func(t *testing.T) {
@@ -260,7 +260,7 @@ func TestUndoRefusesRowsOfAnotherForm(t *testing.T) {
 				s := undoOf(r.call(c.mistake, map[string][]any{"order": {"y"}}[c.mistake]...))
 				change := func(bool) bool {
 					if r.node.Version() == 1 {
-						r.push(undoShop(2, "", c.fields))
+						r.push(undoShop(2, "", undoListing(c.migration)))
 						r.succeed(scripting.Fire())
 					}
 					return true
@@ -278,18 +278,6 @@ func TestUndoRefusesRowsOfAnotherForm(t *testing.T) {
 				}
 			})
 		}
-	}
-}
-
-func TestUndoRefusesRowsThatARollbackHasMissed(t *testing.T) {
-	r := newUndoRig(t, undoShop(1, "", ""), scripting.NewestLanguage)
-	r.push(undoShop(2, "",
-		`rollback = function() for k, v in rows:pairs() do rows:set(k, -v) end end,`))
-	r.call("put", "x", 1)
-	s := undoOf(r.call("clear"))
-	r.succeed(r.encoded(scripting.EncodeRollback(sha256.Sum256(r.source.Text))))
-	if _, err := r.begin(s).plan(); !strings.Contains(fmt.Sprint(err), "has migrated the rows") {
-		t.Errorf("got %v, want a refusal", err)
 	}
 }
 

@@ -3,12 +3,12 @@ package replay
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
+	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/undo"
 )
 
@@ -22,15 +22,6 @@ type RefusalError struct {
 
 // Error returns the reason.
 func (e *RefusalError) Error() string { return e.Reason }
-
-// isNew is the reason why the first rows of a collection are omitted.
-const isNew = "the collection is new with the change of the script"
-
-// staleness says why a content is not of the form that the running script expects.
-type staleness struct {
-	reason  string
-	version int // a rollback to an earlier one ends it; zero: none does
-}
 
 // HasCollection reports whether the running script declares a collection, or Selection.Keep has
 // kept rows of it.
@@ -48,74 +39,25 @@ func (u *Undo) HasCollection(name string) bool {
 func (u *Undo) Earlier(name string) (collection string, before core.Index) {
 	for _, t := range u.ordered {
 		if name = cmp.Or(name, t.Collection); t.Collection == name && t.counts() {
-			before = min(cmp.Or(before, t.before), t.before)
+			before = min(cmp.Or(before, t.by.index), t.by.index)
 		}
 	}
 	return name, cmp.Or(before, u.selection.From)
 }
 
-// declaring returns the running script or else the one before, with the number of a collection in
-// it, or -1.
-func (u *Undo) declaring(collection string) (*script.Script, int) {
-	if number := u.script.Number(collection); number >= 0 || u.previous == nil {
-		return u.script, number
-	}
-	return u.previous, u.previous.Number(collection)
-}
-
-// startOf returns the start of a row that a selected write has changed.
-func (u *Undo) startOf(by *writer, c journal.Change) start {
-	st := start{
-		Content: c.Before, by: by, sum: u.sumOf(c.Before), version: u.script.Version,
-		before: cmp.Or(by.push, by.index),
-	}
-	switch {
-	case by.kind == Conversion:
-		st.stale = u.convertedBy(c.Collection)
-	case by.kind == Migration && u.script.Version > u.previous.Version:
-		st.stale = u.migratedBy(c.Collection, by.index)
-	case by.kind == Migration && u.previous.Has(script.Migrate):
-		st.migrated = u.previous.Version
-	}
-	return st
-}
-
-// starts yields the starts of a target.
-func (t *target) starts(yield func(*start) bool) {
-	if yield(&t.start) && t.byCall != nil {
-		yield(t.byCall)
-	}
-}
-
-// admit decides about the rows that a change of the script has changed first.
-func (u *Undo) admit() {
-	for _, t := range u.ordered {
-		switch {
-		case !t.isOmitted:
-		case u.unfit(t) == "":
-			t.isOmitted = false
-			if t.restored != nil && t.byCall != nil && t.given == t.byCall.sum && t.given != t.sum &&
-				!u.hasExpired(t) { // an earlier run has undone only the calls
-				t.restored, t.left = nil, t.given
-			}
-		case t.byCall != nil:
-			t.start, t.byCall, t.isOmitted = *t.byCall, nil, false
-			maps.DeleteFunc(t.inner, func(tr *trail, _ bool) bool {
-				return tr.laterThan(t.by.clock) == nil
-			})
-		case t.restored != nil:
-			t.isOmitted = false
-		}
-	}
-}
-
 // unfit returns why the running script cannot take the earlier content of a row, or nothing.
-func (u *Undo) unfit(t *target) string {
-	if u.script.Number(t.Collection) < 0 {
-		return fmt.Sprintf("'%s' is hidden, as the running script does not declare it", t.Collection)
-	}
-	if t.stale != nil {
-		return t.stale.reason
+// otherForm is the answer of forms.differ for it.
+func (u *Undo) unfit(t *target, otherForm string) string {
+	switch {
+	case u.script.Number(t.Collection) < 0:
+		return fmt.Sprintf("'%s' is hidden, as the running script does not declare it; --keep %[1]s "+
+			"leaves it out", t.Collection)
+	case t.by.index < u.forms.rewritten:
+		return fmt.Sprintf("the change of the script in entry %d may have migrated it", u.forms.rewritten)
+	case otherForm != "":
+		return otherForm
+	case t.isUnconverted:
+		return "its earlier value was not converted yet"
 	}
 	if err := undo.Check(u.script, &undo.Row{Row: t.Row, Content: t.Content}); err != nil {
 		return err.Error()
@@ -136,14 +78,16 @@ func (u *Undo) check(targets []*target) error {
 		return &RefusalError{Reason: "the machine redis keeps one key in several rows, which only " +
 			"its commands may write"}
 	}
+	var last target // neighbours mostly have the same form
+	otherForm := ""
 	for _, t := range targets {
 		if !t.isOpen() {
 			continue
 		}
-		if reason := u.unfit(t); reason != "" {
-			if u.script.Number(t.Collection) < 0 {
-				reason += "; --keep " + t.Collection + " leaves it out"
-			}
+		if t.script != last.script || t.Collection != last.Collection {
+			last, otherForm = *t, u.forms.differ(t.Collection, t.script, u.script)
+		}
+		if reason := u.unfit(t, otherForm); reason != "" {
 			return &RefusalError{t.Collection, undo.Show(t.Row) + " cannot be restored: " + reason}
 		}
 	}
@@ -152,145 +96,106 @@ func (u *Undo) check(targets []*target) error {
 
 // followScript does what has waited for the end of the last entry.
 func (u *Undo) followScript() {
-	was, before := u.running, u.script
+	was, previous := u.running, u.script
 	u.running, u.script = u.machine.Running()
-	for _, e := range u.converted {
-		u.addConverted(e)
-	}
-	for _, t := range u.unchecked {
-		st := cmp.Or(t.byCall, &t.start)
-		u.checkForm(t, st)
-		if st.stale != nil && u.selection.selects(new(u.conversion())) {
-			st.before = pushOf(u.running)
-		}
-	}
 	if u.running != was {
-		u.previous = before
-		u.changeScript()
+		u.changeScript(previous)
+	}
+	for _, t := range u.unchecked { // an entry with calls does not change the script
+		u.checkConverted(t)
+	}
+	if u.before != nil {
+		u.before.Release()
 	}
 	for _, e := range u.migrations {
-		e.isSelected = e.isSelected && u.running != was
 		u.note(e)
 	}
-	u.converted, u.unchecked, u.migrations = nil, nil, nil
+	u.before, u.unchecked, u.migrations = nil, nil, nil
 }
 
-// addConverted adds the rows that a selected conversion has changed for a call of others, which has
-// then written them.
-func (u *Undo) addConverted(e *event) {
-	by := new(u.conversion())
-	by.clock = e.by.clock - 1
-	for _, c := range e.unconverted {
-		next, f := convert(u.script, c.Row, c.Before.Value)
-		if f != nil || next == c.Before.Value || u.targets[c.Row] != nil {
-			continue
-		}
-		if t := u.addTarget(by, c); t != nil {
-			t.departures = append(t.departures, departure{e.by, t.sum, t.standing})
-			t.selected, t.later, t.left = by, e.by, u.sumOf(c.After)
-		}
-	}
-}
-
-// changeScript checks the targets against the script that the last entry has installed.
-func (u *Undo) changeScript() {
-	index, version := u.entry.Index, u.script.Version
+// changeScript follows the script that the last entry has installed.
+func (u *Undo) changeScript(previous *script.Script) {
+	s, index := u.script, u.entry.Index
 	if index <= u.selection.To {
 		u.report.Pushes = append(u.report.Pushes, index)
 	}
-	migrated := u.migrated()
-	if index == u.selection.From {
-		u.first.collections = migrated
+	u.forms.learn(s)
+	if s.Version > previous.Version && s.HasOldFields() ||
+		s.Version < previous.Version && previous.HasOldFields() {
+		u.forms.rewritten = index
 	}
 	for _, t := range u.ordered {
-		for st := range t.starts {
-			if st.stale != nil && st.stale.version > version {
-				st.stale, st.version = nil, min(st.version, version)
-			}
-			if version >= u.previous.Version || st.version > version {
-				st.stale = cmp.Or(st.stale, migrated[t.Collection])
-			}
-			u.checkForm(t, st)
-		}
-		number := u.script.Number(t.Collection)
-		if t.Owner == "" && number >= 0 && u.script.Collections[number].Owns { // perhaps only now
-			u.follow(u.script, t, cmp.Or(t.byCall, &t.start).by)
+		if number := s.Number(t.Collection); t.Owner == "" && number >= 0 && s.Collections[number].Owns {
+			u.follow(t) // it may own rows only now
 		}
 	}
 }
 
-// migrated returns the collections that migrate or rollback has used in the last entry. The rows
-// that an undo would bring back have missed that function. Reading counts too: the function has
-// found nothing to write if all rows were deleted.
-func (u *Undo) migrated() map[string]*staleness {
-	var names []string
-	for _, s := range []*script.Script{u.previous, u.script} { // rollback is of the one before
-		for number, c := range s.Collections {
-			if s.HasMigrated(u.entry.Index, number) {
-				names = append(names, c.Name)
-			}
+// checkConverted notes if the call has read the earlier value of a row through a conversion.
+func (u *Undo) checkConverted(t *target) {
+	s, key := u.script, t.Key
+	number := s.Number(t.Collection)
+	if t.Owner != "" {
+		ids, _ := s.Companion(s.Collections[number].Of-1, script.RowIDs)
+		id, _ := u.before.Get(ids, script.Raw(t.Owner))
+		key = script.RowOf(id) + key
+	}
+	val, f := s.Current(u.before, number, state.Pair{Key: key, Val: t.Value})
+	t.isUnconverted = f != nil || val != t.Value
+}
+
+// forms knows what has changed the form of each collection.
+type forms struct {
+	// used has the collections of each migration whose functions a played script has had, by keyOf.
+	used map[string][]string
+	// rewritten is the last entry that may have run migrate, convert or rollback of a language before
+	// 13. These keep no ledger.
+	rewritten core.Index
+}
+
+func keyOf(m *script.Migration) string {
+	if m.Since != 0 {
+		return m.Name
+	}
+	return m.ID()
+}
+
+// learn notes the collections that the migrations of a script use.
+func (f *forms) learn(s *script.Script) {
+	for _, m := range s.Migrations {
+		if m.IsRetired {
+			continue
 		}
-	}
-	for _, e := range u.migrations {
-		for _, c := range e.rows {
-			if !slices.Contains(names, c.Collection) {
-				names = append(names, c.Collection)
-			}
+		names := slices.Clone(m.Collections)
+		for _, number := range m.Converts {
+			names = append(names, s.Collections[number].Name)
 		}
-	}
-	all := map[string]*staleness{}
-	for _, name := range names {
-		all[name] = u.migratedBy(name, u.entry.Index)
-	}
-	return all
-}
-
-// checkForm notes if the script would convert the earlier value of a row.
-func (u *Undo) checkForm(t *target, st *start) {
-	if st.stale != nil {
-		return
-	}
-	if next, f := convert(u.script, t.Row, st.Value); f != nil || next != st.Value {
-		st.stale = u.convertedBy(t.Collection)
-	}
-}
-
-// checkConverted notes the targets that a step of a conversion has rewritten.
-func (u *Undo) checkConverted(e *event) {
-	for _, c := range e.rows {
-		if t := u.targets[c.Row]; t != nil {
-			for st := range t.starts {
-				st.stale = cmp.Or(st.stale, u.convertedBy(c.Collection))
-			}
+		for _, discard := range m.Discards {
+			names = append(names, discard[:strings.IndexAny(discard+".", ".[@")])
 		}
+		f.used[keyOf(&m)] = append(f.used[keyOf(&m)], names...)
 	}
 }
 
-func (u *Undo) convertedBy(collection string) *staleness {
-	return u.untilRollback(fmt.Sprintf("version %d of the script has converted the rows of '%s'",
-		u.script.Version, collection))
-}
-
-func (u *Undo) migratedBy(collection string, index core.Index) *staleness {
-	reason := fmt.Sprintf("the change of the script in entry %d has migrated the rows of '%s'", index,
-		collection)
-	if u.script.Version < u.previous.Version {
-		return &staleness{reason: reason}
+// differ says how the migrations that have used a collection differ between two scripts. It returns
+// nothing if they do not.
+func (f *forms) differ(collection string, then, now *script.Script) string {
+	ledger := func(s *script.Script) []script.Migration {
+		return slices.DeleteFunc(slices.Clone(s.Migrations), func(m script.Migration) bool {
+			used, isKnown := f.used[keyOf(&m)]
+			return isKnown && !slices.Contains(used, collection) ||
+				m.Since != 0 && m.Since <= min(then.Version, now.Version) // both have had it
+		})
 	}
-	return u.untilRollback(reason)
-}
-
-// untilRollback returns a staleness that the running version causes. Many rows share one.
-func (u *Undo) untilRollback(reason string) *staleness {
-	st := staleness{reason + ", and is not rolled back", u.script.Version}
-	if u.lastStale == nil || *u.lastStale != st {
-		u.lastStale = &st
+	had, has := ledger(then), ledger(now)
+	for len(had) > 0 && len(has) > 0 && keyOf(&had[0]) == keyOf(&has[0]) {
+		had, has = had[1:], has[1:]
 	}
-	return u.lastStale
-}
-
-// isUnconverted reports whether a map has rows that are not converted yet.
-func isUnconverted(x side, collection string) bool {
-	at, ok := x.s.Companion(x.s.Number(collection), script.Converting)
-	return ok && x.space.Live().Len(at) > 0
+	switch {
+	case len(had) > 0:
+		return fmt.Sprintf("the migration '%s' of '%s' has been reversed since", had[0].Name, collection)
+	case len(has) > 0:
+		return fmt.Sprintf("the migration '%s' has used '%s' since", has[0].Name, collection)
+	}
+	return ""
 }

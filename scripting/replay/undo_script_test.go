@@ -2,16 +2,36 @@ package replay
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 )
 
-// undoCap is a conversion of undoScript that loses data.
-const undoCap = `convert = { kv = function(n) return math.min(n, 10) end },`
+// undoShift is a migration of undoScript.
+const undoShift = `migrations = { { name = "shift",
+  convert = { kv = function(n) return n + 100 end },
+  revert = { kv = function(n) return n - 100 end } } },`
+
+// undoWrap is a migration of undoShop.
+const undoWrap = `{ name = "wrap", convert = { rows = function(v) return { v } end },
+  revert = { rows = function(v) return v[1] end } },`
+
+func undoListing(migrations ...string) string {
+	return "migrations = { " + strings.Join(migrations, " ") + " },"
+}
+
+func (r *undoRig) wantRefused(s Selection, want string) {
+	r.t.Helper()
+	_, err := r.begin(s).plan()
+	if e, ok := errors.AsType[*RefusalError](err); !ok || !strings.Contains(e.Reason, want) {
+		r.t.Errorf("%s: got %v, want a refusal with %q", s, err, want)
+	}
+}
 
 func (r *undoRig) rollBack() core.Index {
 	r.t.Helper()
@@ -27,75 +47,115 @@ func (r *undoRig) wantOmitted(s Selection, want string) Plan {
 	return p
 }
 
-func TestUndoOfAPushFindsTheRowsThatLaterCallsHaveConverted(t *testing.T) {
-	r := newUndoRig(t, undoScript, scripting.NewestLanguage)
-	r.ops("set kv a 21", "set kv b 22", "set kv c 23")
-	push := r.push(undoVersion(2, undoCap))
-	call := r.ops("set kv a 9")
-	r.ops("set kv new 30")
-	r.ops("set kv new 31") // was never converted
-	r.succeed(scripting.Fire())
-	r.rollBack()
-	run := r.begin(undoOf(push))
-	p, err := run.finish(true)
-	if _, before := run.Earlier("kv"); err != nil || before != push ||
-		p.Counts != (Counts{Changed: 1, Restored: 2}) || p.Conflicts[0].Index != call {
-		t.Errorf("got %+v, %v, earlier rows before %d; want a conflict in entry %d", p, err, before, call)
-	}
-	r.mustUndo(undoOf(call), false)
-	r.mustUndo(undoOf(push), false)
-	r.wantRows("{kv  a} {21 0} {kv  b} {22 0} {kv  c} {23 0} {kv  new} {31 0}")
-}
-
-func TestUndoTakesBackOnlyTheCallsWhileTheMigratedVersionRuns(t *testing.T) {
+func TestUndoLeavesOutAPushAndARollback(t *testing.T) {
 	r := newUndoRig(t, undoScript, scripting.NewestLanguage)
 	r.ops("set kv a 1", "set kv b 1")
-	push := r.push(undoVersion(2, `migrate = function() kv:set("a", 2) kv:set("b", 2) end,`))
+	push := r.push(undoVersion(2, undoShift))
 	s := Selection{From: push, To: r.ops("set kv a 3")}
-	r.wantOmitted(s, fmt.Sprint("{kv 1 the change of the script in entry ", push,
-		" has migrated the rows of 'kv', and is not rolled back ", push, "}"))
+	r.wantOmitted(s, fmt.Sprint("{kv 2 a migration has written them ", push, "}"))
 	r.mustUndo(s, false)
-	r.wantRows("{kv  a} {2 0} {kv  b} {2 0}")
-	if p := r.mustUndo(s, false); p.Restored != 1 {
-		t.Errorf("again: got %+v, want that the row counts as done", p)
+	r.wantRows("{kv  a} {101 0} {kv  b} {101 0}")
+	back := r.rollBack()
+	if p := r.wantOmitted(undoOf(back), fmt.Sprint("{kv 2 a migration has written them ", back,
+		"}")); p.Left() > 0 {
+		t.Errorf("got %+v, want no row", p)
 	}
-	r.rollBack()
-	r.mustUndo(s, false)
-	r.wantRows("{kv  a} {1 0} {kv  b} {1 0}")
 }
 
-func TestUndoRestoresInnerRowsThatMigrateHasDeleted(t *testing.T) {
-	r := newUndoRig(t, undoScript, scripting.NewestLanguage)
-	r.ops("set users u 11", "set items u/i 1")
-	r.user = "ann"
-	s := undoOf(r.push(undoVersion(2, `migrate = function() users:remove { all = true } end,`)))
-	s.To, s.Command, s.User = r.rollBack(), "@push", "ann"
-	if p := r.mustUndo(s, false); fmt.Sprint(p.Calls) != "[{@push ann 1}]" {
-		t.Errorf("got the calls %v", p.Calls)
-	}
-	r.wantRows("{users  u} {11 0} {items u i} {1 0}")
-}
-
-func TestUndoOfRowsThatWereMovedToAHiddenCollection(t *testing.T) {
+func TestUndoComparesTheMigrationsOfACollection(t *testing.T) {
+	const other = `{ name = "other", rollback = false, migrate = function() other:len() end },`
 	r := newUndoRig(t, undoShop(1, "", ""), scripting.NewestLanguage)
 	r.call("put", "x", 1)
-	second := undoShop(2, `local new = state.map("new")`,
-		`migrate = function() new:set("x", rows:get("x")) rows:delete("x") end,
-		rollback = function() new:set("x", 3) end,`)
-	push := r.push(strings.Replace(second, "v) rows:set(key, v)", "v) new:set(key, v)", 1))
-	call := r.call("put", "y", 2)
-	back := r.rollBack()
-	r.wantOmitted(undoOf(back), fmt.Sprint("{new 1 'new' is hidden, as the running script does not ",
-		"declare it ", back, "}"))
-	r.wantOmitted(undoOf(push), "{new 1 "+isNew+" 0}")
-	s := Selection{From: push, To: call}
-	if _, err := r.begin(s).plan(); !strings.Contains(fmt.Sprint(err), "--keep new") {
-		t.Errorf("got %v, want a refusal", err)
+	before := undoOf(r.call("clear"))
+	r.push(undoShop(2, "", undoListing(other)))
+	second := r.source
+	r.push(undoShop(3, "", undoListing(other, undoWrap)))
+	r.wantRefused(before, "the migration 'wrap' has used 'rows' since")
+	r.call("put", "y", []any{1})
+	under := undoOf(r.call("clear"))
+	r.rollBack()
+	r.source = second
+	r.wantRefused(under, "the migration 'wrap' of 'rows' has been reversed since")
+	if p, err := r.begin(before).plan(); err != nil || p.Restore != 1 {
+		t.Errorf("after the rollback: got %+v, %v, want the row x", p, err)
 	}
+
+	r.push(undoShop(4, "", undoListing(other, undoWrap)))
+	_, s := r.node.Tap().Running()
+	r.push(undoShop(5, "", undoListing(fmt.Sprintf("%q, %q", s.Migrations[0].ID(),
+		s.Migrations[1].ID()))))
+	r.wantRefused(before, "the migration 'wrap' has used 'rows' since")
+	if p := r.mustUndo(under, false); p.Restored != 1 {
+		t.Errorf("with the same migrations again: got %+v, want the row y", p)
+	}
+}
+
+func TestUndoRefusesAValueThatWasNotConvertedYet(t *testing.T) {
+	text := func(version int, fields string) string {
+		return strings.Replace(undoShop(version, "", fields), "queries = {",
+			"queries = { get = function(k) return rows:get(k) end,", 1)
+	}
+	const last = deploy.MaxInEntry + 1
+	r := newUndoRig(t, text(1, ""), scripting.NewestLanguage)
+	r.call("fill", 1, last, 1)
+	push := r.push(text(2, undoListing(undoWrap)))
+	step := r.succeed(scripting.Fire())
+	behind, ahead := r.call("put", 1, []any{"a"}), r.call("put", last, []any{"b"})
+	again := r.call("put", last, []any{"c"})
+	r.wantOmitted(undoOf(step), fmt.Sprint("a migration has written them ", push, "}"))
+	r.mustUndo(undoOf(behind), false)
+	r.mustUndo(undoOf(again), false)
+	for r.node.IsWorking() {
+		r.succeed(scripting.Fire())
+	}
+	r.wantRefused(undoOf(ahead), "was not converted yet")
+	if got := fmt.Sprint(r.query("get", 1), r.query("get", last)); got != "[x] [b]" {
+		t.Errorf("got %s, want that each is converted once", got)
+	}
+}
+
+func TestUndoRefusesRowsFromBeforeTheOldFields(t *testing.T) {
+	old := func(version int, fields string) string {
+		return strings.Replace(undoShop(version, "", fields), "all = true", "", 1)
+	}
+	r := newUndoRig(t, old(1, ""), 12)
+	r.node.SetLevel(core.ServedLevel)
+	r.level = core.ServedLevel
+	r.call("put", "x", 1)
+	before := undoOf(r.call("clear"))
+	from := sha256.Sum256(r.source.Text)
+	r.source.Text = []byte(old(2, "migrate = function() end,"))
+	r.succeed(r.encoded(scripting.EncodePushIn(r.source, from, 12)))
+	r.call("put", "y", 1)
+	after := undoOf(r.call("clear"))
+	r.push(undoShop(3, "", undoListing(`{ name = "start", since = 2 }`)))
+	r.wantRefused(before, "in entry 4 may have migrated it")
+	if p := r.mustUndo(after, false); p.Restored != 1 {
+		t.Errorf("across the first ledger: got %+v, want the row y", p)
+	}
+}
+
+func TestGuardOfAnOldUndoRecordsThatTheDataIsMigrated(t *testing.T) {
+	r := newUndoRig(t, `return { name = "s", version = 1, commands = { a = function() end } }`, 12)
+	r.node.SetLevel(core.ServedLevel)
+	r.call("@undo", "guard", "", 2)
+	next := r.source
+	next.Text = []byte(strings.Replace(string(next.Text), "1", "3", 1))
+	r.wantFailure(r.encoded(scripting.EncodePushIn(next, sha256.Sum256(r.source.Text), 13)),
+		scripting.Refused, "has left the migrate of version 2")
+}
+
+func TestUndoOfRowsInAHiddenCollection(t *testing.T) {
+	r := newUndoRig(t, undoShop(1, "", ""), scripting.NewestLanguage)
+	r.push(strings.Replace(undoShop(2, `local new = state.map("new")`, ""), "v) rows:set(key, v)",
+		"v) rows:set(key, v) new:set(key, v)", 1))
+	s := undoOf(r.call("put", "y", 2))
+	r.rollBack()
+	r.wantRefused(s, "--keep new")
 	s.Keep = []string{"new"}
 	run := r.begin(s)
 	if p, err := run.finish(false); err != nil || p.Restored != 1 || !run.HasCollection("new") {
-		t.Errorf("got %+v, %v, want the row x", p, err)
+		t.Errorf("got %+v, %v, want the row y", p, err)
 	}
 }
 
@@ -133,47 +193,5 @@ func TestUndoPlanCountsTheTimersAndAnswersSince(t *testing.T) {
 	r.succeed(scripting.EncodeAnswer(id, 200, nil))
 	if p := r.mustUndo(undoOf(wrong), false); p.TimersSince != 1 || p.AnswersSince != 1 {
 		t.Errorf("got %d timers and %d answers, want 1 of each", p.TimersSince, p.AnswersSince)
-	}
-}
-
-func TestOnlyAWholeUndoReversesAMigration(t *testing.T) {
-	const scales = "for k, n in rows:pairs() do rows:set(k, n * 100) end "
-	for name, c := range map[string]struct {
-		also, underNew, underOld string // code of migrate, and keys that are put under each version
-		undoesCalls, want        bool
-	}{
-		"no other write":           {want: true},
-		"new row after it":         {underOld: "c", want: true},
-		"row changed after it":     {underOld: "b"},
-		"new row in migrated form": {underNew: "c"},
-		"that row is undone too":   {underNew: "c", undoesCalls: true, want: true},
-		"migrate has set a timer":  {also: `timer.at(1e15, "put", "d", 1)`},
-	} {
-		r := newUndoRig(t, undoShop(1, "", ""), scripting.NewestLanguage)
-		r.call("put", "a", 1)
-		r.call("put", "b", 2)
-		push := undoOf(r.push(undoShop(2, "", "migrate = function() "+scales+c.also+" end,")))
-		if c.underNew != "" {
-			r.call("put", c.underNew, 300)
-		}
-		all := Selection{From: push.From, To: r.last()}
-		r.rollBack()
-		if c.underOld != "" {
-			r.call("put", c.underOld, 201)
-		}
-		isReversed := func() bool {
-			run := r.begin(all)
-			_, err := run.plan()
-			r.check(err)
-			return run.HasReversedMigration()
-		}
-		before := isReversed()
-		r.mustUndo(push, true)
-		if c.undoesCalls {
-			r.mustUndo(undoOf(all.To), false)
-		}
-		if after := isReversed(); before || after != c.want {
-			t.Errorf("%s: got %t, and after the undo %t", name, before, after)
-		}
 	}
 }

@@ -1,14 +1,11 @@
 package replay
 
 import (
-	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -47,8 +44,7 @@ func TestUndoAgainstAModel(t *testing.T) {
 	for _, name := range []string{
 		"done", "done in steps", "stopped", "interrupted", "repeated", "undo of an undo", "skipped",
 		"clash", "expired", "inner row", "touched under the guard", "restored under the guard",
-		"cancelled write", "partial call", "breaks the invariant", "forced", "row of @push",
-		"row of @convert", "row of @rollback",
+		"cancelled write", "partial call", "breaks the invariant", "forced", "migrated row",
 	} {
 		if seen[name] == 0 && *undoSeeds >= 100 {
 			t.Errorf("no seed has met the case %q", name)
@@ -96,56 +92,25 @@ func (w *undoWorld) unwind() {
 	}
 }
 
-// deploy pushes a version that destroys rows of kv, rolls it back, and undoes that.
+// deploy pushes a version that converts the rows of kv, and rolls it back. No undo takes that back,
+// and it counts as a later write of these rows.
 func (w *undoWorld) deploy() {
-	const destroy = `function() kv:delete("1") kv:set("2", 4) end,`
-	function, first := undoPick(w, "@push", "@convert", "@rollback"), w.source
-	destroyed := func(a *undoAct) {
-		a.delete(undoKey{"kv", "", "1"})
-		a.set(undoKey{"kv", "", "2"}, undoCell{n: 4})
-	}
-	change := func(name string, command []byte, do func(*undoAct)) core.Index {
-		w.user = "ann"
-		if a := newUndoAct(w.state); name == function {
-			do(a)
-			w.add(a, w.last()+1, name, w.user)
-		}
-		w.note("%d: %s, of which %s writes", w.last()+1, name, function)
-		return w.succeed(command)
-	}
-	w.source.Text = []byte(undoVersion(2, map[string]string{
-		"@push": "migrate = " + destroy, "@rollback": "rollback = " + destroy,
-		"@convert": `convert = { kv = function(n) return math.min(n, 11) end },`,
-	}[function]))
-	s := undoOf(change("@push", w.encoded(scripting.EncodePushIn(w.source, sha256.Sum256(first.Text),
-		scripting.NewestLanguage)), destroyed))
-	change("@convert", scripting.Fire(), func(a *undoAct) {
-		a.push = s.From
-		for k, c := range maps.Clone(a.after) {
-			if k.name == "kv" && c.n > 11 {
-				a.set(k, undoCell{11, c.expires})
-			}
-		}
-	})
-	if p, err := w.begin(s).plan(); err != nil || p.Left() > 0 ||
-		(len(w.targets(s)) > 0) != slices.ContainsFunc(p.Omitted, isUntilRollback) {
-		w.t.Fatalf("before the rollback: got %+v, %v, want that the rows are omitted", p, err)
-	}
-	if function != "@rollback" { // which the rows of these calls would miss
-		w.write(w.rand.IntN(3))
-	}
 	w.next()
-	last := change("@rollback", w.encoded(scripting.EncodeRollback(sha256.Sum256(w.source.Text))),
-		destroyed)
-	w.source = first
-	if function == "@rollback" || w.rand.IntN(2) == 0 {
-		s.To = last
+	first, a := w.source, newUndoAct(w.state)
+	for k, c := range w.state {
+		if k.name == "kv" {
+			a.set(k, c)
+			w.seen["migrated row"]++
+		}
 	}
-	w.write(w.rand.IntN(2))
-	w.undo(s)
+	w.add(a, w.last()+1, "", "")
+	w.note("%d: push and rollback", w.last()+1)
+	s := Selection{From: w.push(undoVersion(2, undoShift)), To: w.rollBack()}
+	w.source = first
+	if p, err := w.begin(s).plan(); err != nil || len(p.Collections) > 0 {
+		w.t.Fatalf("got %+v, %v, want nothing to undo", p, err)
+	}
 }
-
-func isUntilRollback(o Omission) bool { return strings.HasSuffix(o.Reason, "is not rolled back") }
 
 func (w *undoWorld) note(format string, args ...any) {
 	w.story = append(w.story, fmt.Sprintf(format, args...))

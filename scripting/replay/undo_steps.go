@@ -34,7 +34,7 @@ func IsRepeatable(err error) bool {
 }
 
 // EndGuard returns the command that ends a guard whose step is given up.
-func EndGuard() []byte { return undo.EncodeGuard(nil, 0) }
+func EndGuard() []byte { return undo.EncodeGuard(nil) }
 
 // Guard returns the first command of the next step, or nil if no row is left. It is called after
 // Plan. The caller sends the command, plays the log up to the index that it returns, and calls
@@ -54,18 +54,13 @@ func (u *Undo) Guard() ([]byte, error) {
 		return nil, err
 	}
 	var touches []journal.Touch
-	migrated := 0
 	for _, t := range u.step {
 		if t.attempts++; t.attempts > maxAttempts {
 			return nil, u.givenUp(t)
 		}
 		touches = append(touches, t.conflicts...)
-		migrated = max(migrated, t.migrated)
 	}
-	if u.machine.Level() < core.LevelLeftMigrations {
-		migrated = 0
-	}
-	return undo.EncodeGuard(touches, migrated), nil
+	return undo.EncodeGuard(touches), nil
 }
 
 func (u *Undo) givenUp(t *target) error {

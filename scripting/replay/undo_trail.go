@@ -186,13 +186,13 @@ func (u *Undo) ownerToDelete(row journal.Row) *target {
 	if row.Owner == "" {
 		return nil
 	}
-	s, number := u.declaring(row.Collection)
+	s, number := u.script, u.script.Number(row.Collection)
 	if number < 0 || s.Collections[number].Of == 0 {
 		return nil
 	}
 	of := s.Collections[s.Collections[number].Of-1].Name
 	t := u.targets[journal.Row{Collection: of, Key: row.Owner}]
-	if t == nil || len(t.conflicts) < 2 || t.Value != "" && t.Expires == 0 && t.byCall == nil {
+	if t == nil || len(t.conflicts) < 2 || t.Value != "" && t.Expires == 0 {
 		return nil
 	}
 	return t

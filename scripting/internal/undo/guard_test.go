@@ -38,7 +38,7 @@ func TestCommandsHaveTheirGoldenBytes(t *testing.T) {
 	h := fnv.New64a()
 	h.Write([]byte("\x02\xa1c\xa1o\xa1k"))
 	want := "\x93\xa5@undo\xa5guard\xa8" + string(h.Sum(nil))
-	if got := EncodeGuard([]journal.Touch{{Row: row, Aspect: journal.Inner}}, 0); string(got) != want {
+	if got := EncodeGuard([]journal.Touch{{Row: row, Aspect: journal.Inner}}); string(got) != want {
 		t.Errorf("got %x, want %x", got, want)
 	}
 	step := Step{"7", 9, true, []Row{{row, journal.Content{Value: "v", Expires: 5}}}}

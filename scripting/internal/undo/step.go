@@ -11,9 +11,6 @@
 //     entry guard, and ends the guard. Unless skips is true, one touched row fails the whole step.
 //     With skips, it leaves out the touched rows, and the rows of the step that they own.
 //
-// From core.LevelLeftMigrations on, a version may follow hashes. The step then takes back what the
-// function rollback of that version has written, so the guard records that the data is migrated.
-//
 // hashes is a string with 8 bytes, big endian, for each journal.Touch.Hash; an empty one only ends
 // the guard. name says which entries are undone. rows is one array with five elements for each row:
 // collection, owner, key, value and expiry, as in journal.Row and journal.Content.
@@ -79,19 +76,14 @@ func Conflicts(s *script.Script, r *Row) []journal.Touch {
 	return touches
 }
 
-// EncodeGuard returns the command that guards some touches. migrated is the version that it
-// records, or zero.
-func EncodeGuard(touches []journal.Touch, migrated int) []byte {
+// EncodeGuard returns the command that guards some touches.
+func EncodeGuard(touches []journal.Touch) []byte {
 	var hashes []byte
 	for _, t := range touches {
 		hashes = binary.BigEndian.AppendUint64(hashes, t.Hash())
 	}
-	b := value.AppendString(value.AppendArray(nil, 3+min(migrated, 1)), reserved.Undo)
-	b = value.AppendString(value.AppendString(b, GuardVerb), hashes)
-	if migrated > 0 {
-		b = value.AppendNumber(b, float64(migrated))
-	}
-	return b
+	b := value.AppendString(value.AppendArray(nil, 3), reserved.Undo)
+	return value.AppendString(value.AppendString(b, GuardVerb), hashes)
 }
 
 // RowFields is the number of elements that a row has in a command.

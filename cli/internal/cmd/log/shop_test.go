@@ -97,8 +97,11 @@ func addTimers(l *logtest.Log) {
 
 func addOperators(l *logtest.Log) {
 	next := logtest.Source(strings.Replace(shopScript(), "version = 1,", `version = 2,
-  migrate = function() stock:set("migrated", 1) end,
-  convert = { orders = function(o) if o.status == 200 then o.paid = true end return o end },`, 1))
+  migrations = { { name = "paid",
+    convert = { orders = function(o) if o.status == 200 then o.paid = true end return o end },
+    migrate = function() if stock:len() > 0 then stock:set("migrated", 1) end end,
+    rollback = function() stock:delete("migrated") end,
+    revert = { orders = function(o) o.paid = nil return o end } } },`, 1))
 	l.Must(scripting.EncodePlan(next, scripting.NewestLanguage))
 	l.Must(scripting.EncodePushIn(next, l.Hash(), scripting.NewestLanguage))
 	l.Must(scripting.Fire(), nil)

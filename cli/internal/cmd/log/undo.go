@@ -43,8 +43,8 @@ func newUndo(env connect.Env) *cli.Command {
 		Description: "Replays the log in this process to find the rows that an entry or a range has\n" +
 			"changed, and prints a plan. With --confirm it writes their earlier values, beside the\n" +
 			"writes of other clients. It never overwrites a later write. If it is interrupted,\n" +
-			"repeat it. Events, outgoing requests and timers are not undone. The rows that a\n" +
-			"push has migrated or converted come back after script rollback.\n" +
+			"repeat it. Events, outgoing requests and timers are not undone, nor is a push,\n" +
+			"a rollback or a conversion. Rows of a collection that was migrated since are refused.\n" +
 			"SOURCE has the entries that the cluster no longer retains: the URL of scheduled\n" +
 			"backups that archive the log, or the data directory of a stopped node.\n\n" +
 			"  tidelock log undo 1090\n" +
@@ -213,11 +213,8 @@ func (u *undoing) export(name string, before core.Index) string {
 
 // omitted returns a sentence about rows that the undo leaves out.
 func (u *undoing) omitted(o rerun.Omission) string {
-	text := fmt.Sprintf("%s of %s: %s", counted(o.Rows, "row"), o.Collection, o.Reason)
-	if o.Before != 0 {
-		text += ". " + u.export(o.Collection, o.Before)
-	}
-	return text
+	return fmt.Sprintf("%s of %s: %s. %s", counted(o.Rows, "row"), o.Collection, o.Reason,
+		u.export(o.Collection, o.Before))
 }
 
 // plan plays the log from the first selected entry to its end.
@@ -253,14 +250,17 @@ func (u *undoing) plan(ctx context.Context) (rerun.Plan, error) {
 
 // nothingToUndo returns the error for a plan without rows.
 func (u *undoing) nothingToUndo(plan rerun.Plan) error {
-	if len(plan.Omitted) > 0 {
-		var parts []string
-		for _, o := range plan.Omitted {
-			parts = append(parts, u.omitted(o))
-		}
-		return &core.Failure{Code: codeRefused, Message: "cannot undo " + strings.Join(parts, " ; ")}
-	}
 	s := u.selection
+	var parts []string
+	if len(plan.Pushes) > 0 && len(plan.Calls) == 0 && s.Command == "" && s.User == "" {
+		parts = append(parts, "a push or a rollback; tidelock script rollback takes back a push")
+	}
+	for _, o := range plan.Omitted {
+		parts = append(parts, u.omitted(o))
+	}
+	if len(parts) > 0 {
+		return &core.Failure{Code: codeRefused, Message: "cannot undo " + strings.Join(parts, "\n  nor ")}
+	}
 	message := fmt.Sprintf("no call in %s has left a row changed", s)
 	if len(plan.Calls) > 0 {
 		message += ", or another undo has taken it back"
@@ -269,9 +269,7 @@ func (u *undoing) nothingToUndo(plan rerun.Plan) error {
 		message += fmt.Sprintf("; the machine was restored or recovered after entry %d, and has other "+
 			"entries since", h.From)
 	}
-	if len(plan.Pushes) > 0 {
-		message += "; tidelock script rollback takes back a push"
-	} else if s.Command != "" || s.User != "" {
+	if s.Command != "" || s.User != "" {
 		message += fmt.Sprintf("; this lists the functions and the users: tidelock log show "+
 			"--from %d --to %d%s%s", s.From, s.To, u.source.Suffix(), u.suffix)
 	} else if s.From == s.To {

@@ -49,14 +49,14 @@ var reservedWords = map[string]func(a arguments) string{
 func fixed(words string) func(arguments) string { return func(arguments) string { return words } }
 
 func pushWords(a arguments) string {
-	const earlierMark = 1 << 17 // see scripting.EncodeHistory
+	const earlierMark = 1 << 17 // see scripting.Change
 	switch language, _ := a.at(2).(int64); {
 	case language&earlierMark == 0:
 		return a.plan(2) + "push of " + a.text(0)
-	case a.plan(2) != "":
-		return "planned rollback of the script"
+	case a.plan(2) == "" && len(a) <= 5: // of release 0.9; a rollback ends with its discards
+		return "addition of an earlier version to the script's history"
 	}
-	return "addition of an earlier version to the script's history"
+	return a.plan(2) + "rollback of the script"
 }
 
 func answerWords(id, status string) string { return "answer " + status + " to " + id }
@@ -153,6 +153,7 @@ func kindOf(request []byte) string {
 	if words == nil {
 		return ""
 	}
+	request, _ = reserved.CutLibraries(request)
 	_, a, _ := open(request)
 	return words(a)
 }

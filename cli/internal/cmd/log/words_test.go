@@ -80,6 +80,20 @@ func TestEveryReservedCommandHasWords(t *testing.T) {
 	}
 }
 
+func TestRollbackWithATextIsNamed(t *testing.T) {
+	c := scripting.Change{IsRollback: true, Source: logtest.Source(shopScript()), Language: 13}
+	mark := scripting.Earlier{Language: 12}.Mark()
+	old := encoded(reserved.Push, c.Name, c.Text, mark, "hash", "seed")
+	for want, command := range map[string][]byte{
+		"rollback of the script": must(c.Command()), "planned rollback of the script": must(c.Plan()),
+		"addition of an earlier version to the script's history": old,
+	} {
+		if got := kindOf(command); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestLongListsOfCallsAreCut(t *testing.T) {
 	calls := [][]byte{encoded("wide", slices.Repeat([]any{1}, 20)...), []byte("junk"),
 		encoded(reserved.Seed, "secret")}
