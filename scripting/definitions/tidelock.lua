@@ -1165,5 +1165,7 @@ function t.push(file) end
 ---@return boolean
 function t.step() end
 
---- Returns to the previous version.
-function t.rollback() end
+--- Returns to the previous version. It may lose the fields or collections that it names, or
+--- anything with `"*"`.
+---@param ... string
+function t.rollback(...) end

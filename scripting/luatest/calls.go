@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
@@ -105,6 +106,11 @@ func (s *suite) bodyOf(v lua.Value) ([]byte, error) {
 // enter applies a reserved command, checks the invariant, and returns the result. A failure ends
 // the test.
 func (r *run) enter(what string, data []byte) lua.Value {
+	return r.decoded(r.entered(what, data).Value)
+}
+
+// entered is enter without the decoding.
+func (r *run) entered(what string, data []byte) core.Result {
 	_, result, err := r.append(data)
 	if err == nil && result.Failure != nil {
 		err = result.Failure
@@ -115,7 +121,7 @@ func (r *run) enter(what string, data []byte) lua.Value {
 	if err != nil {
 		r.raise("%s: %s", what, err)
 	}
-	return r.decoded(result.Value)
+	return result
 }
 
 // printer passes the output of the machine to a function, line by line.

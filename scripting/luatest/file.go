@@ -79,6 +79,7 @@ type File struct {
 	name         string // of the machine
 	version      int    // likewise
 	earlier      *File  // the version that machines begin with; nil: Machine. See After.
+	earlierTests *File  // that version, with the tests that Migrate runs
 	program      *lua.Program
 	workload     bool
 	workloadLine int

@@ -112,7 +112,6 @@ func (b *Broken) Unwrap() error { return b.Err }
 //   - three machines have equal states, digests, results and usage: one that executes all commands,
 //     one that is restored from snapshots now and then, and a new one that replays the log;
 //   - no call, timer or answer crashes: see IsCrash, TimerCrash and CheckAnswer;
-//   - convert accepts the rows that the commands have written;
 //   - at least one command succeeds.
 //
 // Equal seeds give equal calls. The error is a *Broken, a *Failure of the workload or of a

@@ -116,11 +116,11 @@ func (r *Reach) Called(name string, isQuery bool, f *core.Failure) {
 	}
 }
 
-// HasConvert reports whether the script has a function in convert.
-func (r *Reach) HasConvert() bool {
-	return slices.ContainsFunc(r.functions, func(path string) bool {
-		return strings.HasPrefix(path, "convert.")
-	})
+// migrated records the migrations that an answer to a push of the script names.
+func (r *Reach) migrated(names []string) {
+	for _, name := range names {
+		r.note("migrations." + name)
+	}
 }
 
 // isIn reports whether a machine runs the script, and not another version.

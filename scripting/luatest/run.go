@@ -48,6 +48,23 @@ type run struct {
 // passes each line that the test or the machine prints to print, unless that is nil. A timer that
 // crashes fails the test, unless the test reads t.events("@timer") afterwards.
 func (f *File) Run(test Test, print func(line string)) error {
+	return f.play(test, print, func(r *run, err error) error {
+		if err != nil {
+			failure := r.failure(f, err, test.Line)
+			if len(r.crashes) > 0 { // probably the cause
+				failure.Message += "\nbefore that, " + r.firstCrash().Error()
+			}
+			return failure
+		}
+		if err := r.finish(); err != nil {
+			return &Failure{fmt.Sprintf("%s:%d", f.Path, test.Line), err.Error()}
+		}
+		return nil
+	})
+}
+
+// play calls the function of a test with a new machine, and then end with the error of that call.
+func (f *File) play(test Test, print func(line string), end func(*run, error) error) error {
 	s, err := f.open()
 	if err != nil {
 		return err
@@ -75,17 +92,8 @@ func (f *File) Run(test Test, print func(line string)) error {
 	r.t = lua.FromObject(&lua.Object{Class: class, Name: "t"})
 	s.vm.Seed(1, true)
 	s.values.DecodeFor(function)
-	if _, err := s.vm.Call(function, r.t); err != nil {
-		failure := s.failure(f, err, test.Line)
-		if len(r.crashes) > 0 { // probably the cause
-			failure.Message += "\nbefore that, " + r.firstCrash().Error()
-		}
-		return failure
-	}
-	if err := r.finish(); err != nil {
-		return &Failure{fmt.Sprintf("%s:%d", f.Path, test.Line), err.Error()}
-	}
-	return nil
+	_, err = s.vm.Call(function, r.t)
+	return end(r, err)
 }
 
 // finish fires the timers that remain when a test ends, and returns what the test has overlooked.

@@ -72,8 +72,8 @@ type trial struct {
 	succeeded                   int   // the number of commands that succeeded
 	refusal                     error // the first failure of a command
 
+	upgrade   upgrade
 	isEarlier bool // the earlier version runs, whose crashes and invariant are not tested
-	wasSound  bool // its invariant held before the push
 	seeded    int  // the number of commands that succeeded before the push
 }
 
@@ -111,29 +111,15 @@ func (t *trial) run(f *File, steps iter.Seq[step]) (err error) {
 	return t.replay(f)
 }
 
-// finish drains the machine, with trials of convert around that, and rolls back a push.
+// finish drains the machine, and rolls back a push.
 func (t *trial) finish() error {
-	for _, next := range []func() error{t.checkConvert, t.drain, t.checkConvert} {
-		if err := next(); err != nil {
-			return err
-		}
+	if err := cmp.Or(t.drain(), t.long.stoppedConversion()); err != nil {
+		return err
 	}
-	if t.long.file.earlier == nil || t.isEarlier || t.crash.err != nil {
+	if t.long.file.earlier == nil || t.isEarlier || t.crash.err != nil || t.upgrade.isOneWay() {
 		return nil
 	}
 	return t.rollback()
-}
-
-// checkConvert returns an error if a conversion has stopped, or if convert fails for a row.
-func (t *trial) checkConvert() error {
-	if t.isEarlier {
-		return nil
-	}
-	w := t.long
-	if err := w.stoppedConversion(); err != nil {
-		return err
-	}
-	return w.file.Reach.ConvertOwnRows(w.machine, w.file.Machine)
 }
 
 // drain lets the services answer, and advances the time from timer to timer.
@@ -192,8 +178,8 @@ func (t *trial) step(s *step) error {
 	} else {
 		err = t.command(s, data)
 	}
-	if err == nil && s.restore { // the rows may be gone by the end
-		return cmp.Or(t.restored.restore(), t.checkConvert())
+	if err == nil && s.restore {
+		return t.restored.restore()
 	}
 	return err
 }

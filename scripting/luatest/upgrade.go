@@ -7,26 +7,23 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
 )
 
-// After returns a File whose Random tests the upgrade from the earlier version in a file:
+// After returns a File whose Migrate and Random test the upgrade from the version in a file.
+// Random then takes these steps:
 //
 //  1. The earlier version gets half as many calls as requested. They come from the workload beside
 //     it, or else from that of f. Its crashes and its invariant do not fail the test.
-//  2. The tested script is pushed, which runs migrate and convert. Timers and calls stay pending.
+//  2. The tested script is pushed, which runs its new migrations. Timers and calls stay pending.
 //  3. The workload of f runs, with all checks of Random.
-//  4. The script is rolled back.
+//  4. The script is rolled back, unless one of these migrations is one-way.
 //
-// Errors: ErrNoWorkload, those of Load, and one for a script that f cannot replace.
+// Errors: those of Load, and one for a script that f cannot replace.
 func (f *File) After(path string) (*File, error) {
-	if !f.workload {
-		return nil, ErrNoWorkload
-	}
-	earlier, err := f.loadEarlier(path)
+	earlier, tests, err := f.loadEarlier(path)
 	if err != nil {
 		return nil, err
 	}
@@ -40,25 +37,77 @@ func (f *File) After(path string) (*File, error) {
 			m.Version(), m.Name(), f.name, f.version)
 	}
 	earlier.queries = onlyQueries(m)
-	upgrade := *f
-	upgrade.earlier = earlier
-	return &upgrade, nil
+	after := *f
+	after.earlier, after.earlierTests = earlier, tests
+	return &after, nil
 }
 
-// loadEarlier returns an earlier version with its own workload, or else with that of f.
-func (f *File) loadEarlier(path string) (*File, error) {
+// loadEarlier returns an earlier version with a workload, and with tests. Each is from its own test
+// file, or else from that of f.
+func (f *File) loadEarlier(path string) (workload, tests *File, _ error) {
 	src, err := read(path)
 	if err != nil {
-		return nil, fmt.Errorf("load the earlier version: %w", err)
+		return nil, nil, fmt.Errorf("load the earlier version: %w", err)
 	}
-	if _, err := os.Stat(Beside(path)); !errors.Is(err, fs.ErrNotExist) {
-		if own, err := LoadIn(Beside(path), f.language); err != nil || own.workload {
-			return own, err
+	workload = f.asEarlier(src)
+	tests = workload
+	if _, err := os.Stat(Beside(path)); errors.Is(err, fs.ErrNotExist) {
+		return workload, tests, nil
+	}
+	own, err := LoadIn(Beside(path), workload.language)
+	if err != nil {
+		return nil, nil, err
+	}
+	if own.workload {
+		workload = own
+	}
+	if len(own.Tests) > 0 {
+		tests = own
+	}
+	return workload, tests, nil
+}
+
+// Migrate tests the upgrade of a File from After on the rows that each test of the earlier version
+// leaves, whether it passes or not. It pushes the script, lets the remaining timers fire, and rolls
+// back as Random does. The tally has the number of these tests as "ok"; it is empty if none has
+// changed the state. The error is a *Failure.
+func (f *File) Migrate() (Tally, error) {
+	tally, earlier := Tally{}, f.earlierTests
+	for _, test := range earlier.Tests {
+		err := earlier.play(test, nil, func(r *run, _ error) error {
+			if !r.hasChanged || r.machine.Version() >= f.version {
+				return nil
+			}
+			if err := r.upgrade(f, tally); err != nil {
+				return &Failure{fmt.Sprintf("%s:%d", earlier.Path, test.Line), fmt.Sprintf(
+					"after '%s' on %s, %v", test.Name, earlier.Machine.Name, err)}
+			}
+			tally["ok"]++
+			return nil
+		})
+		if err != nil {
+			return tally, err
 		}
 	}
-	earlier := *f
-	earlier.Machine = src
-	return &earlier, nil
+	return tally, nil
+}
+
+// upgrade is one test of Migrate.
+func (r *run) upgrade(to *File, tally Tally) error {
+	var u upgrade
+	r.world.file, r.profile, r.crashes = to, to.Profile, nil
+	to.Reach.Watch(r.machine)
+	_, _, err := u.push(r.world, func() error {
+		_, _, err := r.append(scripting.Fire())
+		return err
+	})
+	if err == nil {
+		err = cmp.Or(r.invariant(), r.finish())
+	}
+	if err == nil && !u.isOneWay() {
+		_, _, err = u.rollback(r.world, tally)
+	}
+	return err
 }
 
 // readFrom reads the field from of the table that the file returned.
@@ -95,61 +144,35 @@ type change string
 
 const (
 	pushes    change = "t.push()"
-	rollsBack change = "t.rollback()"
+	rollsBack change = `t.rollback("*")`
 )
 
 // push replaces the earlier version with the tested one. The counts of the trial begin anew.
 func (t *trial) push() error {
-	w := t.long
-	t.done, w.user = append(t.done, step{change: pushes}), caller{}
-	data, err := w.preparePush(w.file.Machine, func() error {
-		entry, result, err := w.append(scripting.Fire())
+	t.done = append(t.done, step{change: pushes})
+	entry, result, err := t.upgrade.push(t.long, func() error {
+		entry, result, err := t.long.append(scripting.Fire())
 		if err != nil {
 			return err
 		}
 		return t.applied(entry, result)
 	})
 	if err != nil {
-		return fmt.Errorf("the push is refused: %w", err)
-	}
-	t.wasSound = w.machine.Invariant() == nil
-	entry, result, err := w.append(data)
-	if err != nil {
 		return err
 	}
-	w.file.Reach.note("migrate")
-	if result.Failure != nil {
-		return fmt.Errorf("the push is refused: %w", result.Failure)
-	}
-	t.isEarlier, t.seeded, w.broken = false, t.succeeded, nil
+	t.isEarlier, t.seeded = false, t.succeeded
 	t.tally, t.succeeded, t.refusal = Tally{}, 0, nil
 	t.crashedCalls, t.crashedTimers, t.crashedAnswers = 0, 0, 0
-	return cmp.Or(t.applied(entry, result), w.count(w.profile))
+	return t.applied(entry, result)
 }
 
-// rollback returns to the earlier version. A script may refuse that, and one without the function
-// rollback does not claim to restore the earlier invariant; these outcomes are only counted.
+// rollback returns to the earlier version.
 func (t *trial) rollback() error {
-	w := t.long
-	t.done, w.user = append(t.done, step{change: rollsBack}), caller{}
-	running, _ := w.machine.Running()
-	data, _ := scripting.EncodeRollback(running.Hash) // a hash can be encoded
-	entry, result, err := w.append(data)
+	t.done = append(t.done, step{change: rollsBack})
+	entry, result, err := t.upgrade.rollback(t.long, t.tally)
 	if err != nil {
 		return err
 	}
-	w.file.Reach.note("rollback")
 	t.isEarlier = result.Failure == nil
-	switch broken := w.machine.Invariant(); {
-	case IsCrash(result.Failure):
-		return fmt.Errorf("the rollback had a script error: %w", result.Failure)
-	case result.Failure != nil:
-		t.tally["rollback:"+result.Failure.Code]++
-	case broken == nil || !t.wasSound:
-	case slices.Contains(w.file.Reach.functions, "rollback"):
-		return fmt.Errorf("after the rollback, the earlier invariant does not hold: %w", broken)
-	default:
-		t.tally["rollback:breaks_invariant"]++
-	}
 	return t.applied(entry, result)
 }

@@ -31,9 +31,7 @@ func (r *run) start() []lua.Value {
 	if r.index > 0 {
 		r.raise("t.start must come before the first command")
 	}
-	earlier := *r.world.file
-	earlier.Machine = r.source("t.start")
-	m, err := earlier.newMachine()
+	m, err := r.world.file.asEarlier(r.source("t.start")).newMachine()
 	if err != nil {
 		r.raise("t.start: %s", err)
 	}
@@ -42,8 +40,8 @@ func (r *run) start() []lua.Value {
 	return nil
 }
 
-// push is t.push(file): it tries the conversions on all rows and installs the script, as
-// tidelock script push does. The conversions then wait for t.step or t.advance.
+// push is t.push(file): it installs the script as tidelock script push does. The conversions of
+// large maps then wait for t.step or t.advance.
 func (r *run) push() []lua.Value {
 	data, err := r.preparePush(r.source("t.push"), func() error {
 		r.enter("t.push", scripting.Fire())
@@ -52,22 +50,28 @@ func (r *run) push() []lua.Value {
 	if err != nil {
 		r.raise("t.push: %s", err)
 	}
-	r.enter("t.push", data)
-	if reach := r.world.file.Reach; reach.isIn(r.machine) {
-		reach.note("migrate")
+	result := r.entered("t.push", data)
+	if _, err := r.notePush(result); err != nil {
+		r.raise("t.push: %s", err)
 	}
 	r.replaced()
 	return nil
 }
 
-// rollback is t.rollback().
+// rollback is t.rollback(discard...).
 func (r *run) rollback() []lua.Value {
-	running, _ := r.machine.Running()
-	data, _ := scripting.EncodeRollback(running.Hash) // a hash can be encoded
-	r.enter("t.rollback", data)
-	if reach := r.world.file.Reach; running.Hash == reach.hash {
-		reach.note("rollback")
+	var discard []string
+	for _, v := range r.args {
+		if !v.IsString() {
+			r.raise("t.rollback: want fields or collections to discard, got %s", r.shown(v))
+		}
+		discard = append(discard, v.Text())
 	}
+	data, err := r.rollbackCommand(discard...)
+	if err != nil {
+		r.raise("t.rollback: %s", err)
+	}
+	r.enter("t.rollback", data)
 	r.replaced()
 	return nil
 }

@@ -19,7 +19,8 @@ return { name = "m", version = %d, %s
     rows:set(k, json.decode(answer.body)) end } }`
 
 func TestCallsAndVersionsInTests(t *testing.T) {
-	const converts = `convert = { rows = function(r) r.w = r.w or r.v + 1 return r end },`
+	const converts = `migrations = { { name = "w", convert = { rows = function(r) ` +
+		`r.w = r.v + 1 return r end }, revert = { rows = function(r) r.w = nil return r end } } },`
 	for body, want := range map[string]string{
 		`t.call("pay", 7) local c = t.calls("bank")[1]
 		 t.equal({ c.body, c.command }, { '{"k":7}', "settled" })
@@ -29,34 +30,37 @@ func TestCallsAndVersionsInTests(t *testing.T) {
 		`t.call("pay", 7) t.answer(t.calls()[1], 303, "{")`: "the request is held: error: m.lua:9",
 		`t.call("pay", 7) t.answer(t.calls()[1], 425, "{")`: "the request is held: error: m.lua:9",
 		`t.call("pay", 7) t.answer(t.calls()[1], 500)`:      "after others a request is sent again",
-		`t.start("v1.lua") t.call("fill", 1, 1) t.push() t.call("fill", 1, "x")
-		 t.step() t.rollback()`: "t.step: a conversion has stopped",
 		`t.calls("bnak")`: "want a service of the script",
 		`t.call("pay", 7) t.answer(t.calls()[1], 200, json.object())`: "got 7 {}",
 		`t.answer("bank:1-1", 200)`:                                   "is not pending",
 		`t.call("pay", 7) t.start("v1.lua")`:                          "before the first command",
 		`t.start("../v1.lua")`:                                        "in the directory of the test",
-		`t.start("v1.lua") t.call("fill", 1, "x") t.push()`:           "cannot be converted",
-		`t.start("v1.lua") t.call("fill", 1, 1) t.push()
-		 t.call("fill", 1, "x")`: "a conversion has stopped",
-		`t.start("v1.lua") t.call("fill", 1500, 1) t.push() t.equal(t.query("get", 1500).w, 2)
-		 t.check(t.step()) t.restore() t.rollback() t.check(not t.step())
-		 print(t.query("get", 1000).w, t.query("get", 1001).w)`: "2\tnil",
+		`t.start("v1.lua") t.call("fill", 1, "x")
+		 t.push()`: "convert.rows of 'w' fails for the row 1",
+		`t.start("v1.lua") t.call("fill", 1, 1) t.push() print(t.query("get", 1).w)
+		 t.rollback() print(t.query("get", 1).w)`: "2nil",
+		`t.start("v1.lua") t.push() t.call("fill", 1, 1) t.rollback()`: "--discard rows.w",
+		`t.start("v1.lua") t.push() t.call("fill", 1, 1)
+		 t.rollback("rows.w") print("back")`: "back",
+		`t.rollback(1)`: "want fields or collections",
+		`t.start("old.lua") t.call("fill", 1, 1) t.push() print(t.query("get", 1).w)`: "2",
+		`t.start("v1.lua") t.call("fill", 10001, 1) t.push() t.equal(t.query("get", 10001).w, 2)
+		 t.check(t.step()) t.restore() t.push("v3.lua") print(t.query("get", 10001).w)`: "20",
 	} {
 		dir := t.TempDir()
 		for name, text := range map[string]string{
 			"v1.lua": fmt.Sprintf(versioned, 1, ""), "m.lua": fmt.Sprintf(versioned, 2, converts),
+			"old.lua": fmt.Sprintf(versioned, 1, "migrate = function() end,"),
+			"v3.lua": fmt.Sprintf(versioned, 3, strings.TrimSuffix(converts, " },")+`, { name = "ten",
+			  rollback = false, discards = { "rows.w" },
+			  convert = { rows = function(r) r.w = r.w * 10 return r end } } },`),
 			"m_test.lua": "return { tests = { it = function(t) " + body + " end } }",
 		} {
 			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
-		language := uint32(0)
-		if strings.HasSuffix(want, "has stopped") { // later versions do not convert what they write
-			language = 7
-		}
-		f, err := LoadIn(filepath.Join(dir, "m_test.lua"), language)
+		f, err := Load(filepath.Join(dir, "m_test.lua"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -41,6 +41,8 @@ type world struct {
 	events   []scripting.Event
 	broken   error // the first broken invariant, loss of keys or crashed timeout; pcall cannot hide it
 
+	hasChanged bool // an entry has succeeded
+
 	// The timers that have crashed and those that have failed otherwise, until they are reported or
 	// a test reads them. A held timer is listed again for each retry.
 	crashes, failedTimers []scripting.FailedTimer
@@ -105,6 +107,7 @@ func (w *world) close() {
 func (w *world) append(data []byte) (core.Entry, core.Result, error) {
 	entry := w.entry(data)
 	result, err := w.apply(entry)
+	w.hasChanged = w.hasChanged || result.Failure == nil
 	return entry, result, err
 }
 

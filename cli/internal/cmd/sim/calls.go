@@ -109,7 +109,6 @@ func (c *watcher) Ended(op *sim.Operation) {
 type function struct {
 	name    string
 	isQuery bool
-	isTrial bool // it is neither, but a trial of convert
 }
 
 // succeeded is the outcome in a luatest.Tally of a call without a failure.
@@ -204,9 +203,6 @@ func (all tallies) untested(m *machine) (reasons []string, subject string) {
 	var names []string
 	commands, first := tallies{}, "the workload has no command"
 	for _, f := range slices.Backward(all.functions()) {
-		if f.isTrial {
-			continue
-		}
 		t := all[f]
 		if !f.isQuery && f.name != failedTimers {
 			commands[f], first = t, "such as "+t.failure

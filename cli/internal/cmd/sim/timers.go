@@ -33,7 +33,7 @@ func (c *watcher) Checkpoint() {
 	if h == nil {
 		return
 	}
-	if _, ok := h.Machine.NextTimer(); !ok && !c.m.reach.HasConvert() {
+	if _, ok := h.Machine.NextTimer(); !ok {
 		return
 	}
 	if err := c.finish(h.Machine); err != nil {
@@ -41,7 +41,7 @@ func (c *watcher) Checkpoint() {
 	}
 }
 
-// finish tries convert and fires the remaining timers, on a copy of a machine.
+// finish fires the remaining timers, on a copy of a machine.
 func (c *watcher) finish(original *scripting.Machine) error {
 	m, err := copyOf(original)
 	if err != nil {
@@ -51,16 +51,7 @@ func (c *watcher) finish(original *scripting.Machine) error {
 	m.OnFailedTimer(c.timerFailed)
 	m.OnTimeout(c.timedOut)
 	c.m.reach.Watch(m)
-	if err := c.tryConvert(m); err != nil {
-		return err
-	}
-	if _, ok := m.NextTimer(); !ok {
-		return nil
-	}
-	if err := fireRemaining(m, c.m.reach, original.LastTime()/1e6); err != nil {
-		return err
-	}
-	return c.tryConvert(m)
+	return fireRemaining(m, c.m.reach, original.LastTime()/1e6)
 }
 
 // fireRemaining fires the timers of a machine from a time on, as after a test. It returns the

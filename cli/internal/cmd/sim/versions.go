@@ -5,7 +5,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/plugins/sim"
-	"github.com/tidelock-raft/tidelock/scripting"
 )
 
 // ruleUpgrade is the rule that is violated if the upgrade from an earlier version fails.
@@ -38,19 +37,4 @@ func (m *machine) tryUpgrade(out *sim.Outcome) {
 		out.Err = &sim.Violation{Rule: ruleUpgrade, At: out.Report.Virtual, What: err.Error()}
 		out.History, out.Schedule = nil, nil
 	}
-}
-
-// tryConvert runs convert on the rows of a throwaway machine. Without a workload a crash is only
-// counted, because the rows hold arguments that the simulator has made up.
-func (c *watcher) tryConvert(m *scripting.Machine) error {
-	err := c.m.reach.ConvertOwnRows(m, c.m.source)
-	if c.m.tests != nil || !c.m.reach.HasConvert() {
-		return err
-	}
-	t := c.calls.of(function{name: "convert", isTrial: true})
-	t.calls++
-	if err != nil {
-		t.crashes, t.crash = t.crashes+1, cmp.Or(t.crash, err.Error())
-	}
-	return nil
 }

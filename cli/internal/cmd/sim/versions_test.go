@@ -11,8 +11,10 @@ import (
 func TestVersionsAndLateTimers(t *testing.T) {
 	const (
 		workload = `return { workload = function(r) return { "put", r(9) } end }`
-		convert  = `convert = { rows = function(row) return row.a.b end }`
-		migrate  = `migrate = function() for _, row in rows:pairs() do row.a.b = 1 end end`
+		migrate  = `migrations = { { name = "m", rollback = false,
+		  migrate = function() for _, row in rows:pairs() do row.a.b = 1 end end } }`
+		convert = `migrations = { { name = "m", convert = { rows = function(row) return { row } end },
+		  revert = { rows = function(row) return row[1] or row end } } }`
 	)
 	machine := func(version, fields string) string {
 		return `local rows = state.map("rows") return { name = "m", version = ` + version + `,
@@ -24,12 +26,10 @@ func TestVersionsAndLateTimers(t *testing.T) {
 		code                 exit.Code
 		text                 string
 	}{
-		{convert, workload, "", exit.Failed, "cannot be converted"},
-		{convert, "", "", exit.OK, "calls of convert had a script error"},
-		{migrate, workload, "", exit.OK, "\nnever ran: internal.mute, migrate\n"},
+		{migrate, workload, "", exit.OK, "\nnever ran: internal.mute, migrations.m\n"},
 		{migrate, workload, "--from v1.lua", exit.Failed, "t.push()\nto repeat it: tidelock sim m.lua " +
 			"--seed 1 --seeds 1 --nodes 1..1 --from v1.lua"},
-		{`migrate = function() end`, strings.Replace(workload, "{", `{ from = "v1.lua",`, 1),
+		{convert, strings.Replace(workload, "{", `{ from = "v1.lua",`, 1),
 			"--output json", exit.OK, `"not_run":["internal.mute"]`},
 		{migrate, "", "--from v1.lua", exit.Usage, "needs a workload"},
 		{`invariant = function() return not rows:get("rung") end`, workload, "", exit.Failed,

@@ -3,7 +3,6 @@ package test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -48,10 +47,11 @@ func New(s program.Streams) *cli.Command {
 			"--random N, the workload of each file also runs N random commands: the invariant must\n" +
 			"hold after each, no call and no timer may end in a script error, some command must\n" +
 			"succeed, and a machine restored from a snapshot must behave like one that was not\n" +
-			"restored. convert must accept the rows that the workload writes. With --from, the\n" +
-			"workload also runs across a push from that earlier version. After each test the\n" +
-			"remaining timers fire. Functions that never ran are listed. The exit code is 1 if a test\n" +
-			"fails, 64 if there is nothing to run, and 65 if a script cannot be run.\n\n" +
+			"restored. With --from, the new migrations and their reverses run on the rows that each\n" +
+			"test of that earlier version leaves, and with --random the workload also runs across the\n" +
+			"push. After each test the remaining timers fire. Functions that never ran are listed.\n" +
+			"The exit code is 1 if a test fails, 64 if there is nothing to run, and 65 if a script\n" +
+			"cannot be run.\n\n" +
 			"  tidelock test\n" +
 			"  tidelock test bank.lua --run transfer -v\n" +
 			"  tidelock test bank.lua --coverage\n" +
@@ -95,9 +95,6 @@ func parse(c *cli.Context, s program.Streams) (Options, error) {
 	}
 	if o.Random < 0 || o.Random > luatest.MaxCommands {
 		return o, fmt.Errorf("--random must be from 0 to %d, got %d", luatest.MaxCommands, o.Random)
-	}
-	if o.from != "" && o.Random == 0 {
-		return o, errors.New("--from needs --random, such as --random 1000")
 	}
 	if pattern := c.String("run"); pattern != "" {
 		only, err := regexp.Compile(pattern)
@@ -215,7 +212,7 @@ const (
 // row is the result of a test in JSON.
 type row struct {
 	File     string        `json:"file"`
-	Test     string        `json:"test"` // random or upgrade for a workload; empty for a refused file
+	Test     string        `json:"test"` // or random, migrations, upgrade; empty for a refused file
 	Line     int           `json:"line,omitempty"`
 	Outcome  string        `json:"outcome"` // ok, failed or refused
 	Message  string        `json:"message,omitempty"`
@@ -297,6 +294,14 @@ func (r *reporter) tests(ctx context.Context, o Options, f *luatest.File) error 
 			return err
 		}
 	}
+	if err := r.workload(ctx, o, f); err != nil {
+		return err
+	}
+	return r.upgrade(ctx, o, f)
+}
+
+// workload runs the workload of a file, if the options ask for that.
+func (r *reporter) workload(ctx context.Context, o Options, f *luatest.File) error {
 	switch {
 	case o.Random > 0 && !f.HasWorkload():
 		return r.skip(ctx, f, "random: there is no workload")
@@ -307,11 +312,7 @@ func (r *reporter) tests(ctx context.Context, o Options, f *luatest.File) error 
 	}
 	r.random++
 	tally, err := f.Random(o.Random, o.Seed)
-	x := row{File: f.Path, Test: randomTest, Tally: tally}
-	if err := r.add(x.withResult(err)); err != nil {
-		return err
-	}
-	return r.upgrade(o, f)
+	return r.add(row{File: f.Path, Test: randomTest, Tally: tally}.withResult(err))
 }
 
 // warn prints a warning about the running script, once.

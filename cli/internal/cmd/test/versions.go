@@ -2,33 +2,53 @@ package test
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
 )
 
-// upgradeTest is the name of the test that runs a workload across a push.
-const upgradeTest = "upgrade"
+// The names of the tests of an upgrade.
+const (
+	migrationsTest = "migrations" // on the rows that the tests of the earlier version leave
+	upgradeTest    = "upgrade"    // a workload across the push
+)
 
 // upgrade tests the upgrade to the machine of a file, if an earlier version is given.
-func (r *reporter) upgrade(o Options, f *luatest.File) error {
+func (r *reporter) upgrade(ctx context.Context, o Options, f *luatest.File) error {
 	from := cmp.Or(o.from, f.From)
-	if from == "" {
+	migrates := o.Only == nil || o.Only.MatchString(migrationsTest)
+	hasWorkload := o.Random > 0 && f.HasWorkload()
+	if from == "" || !migrates && !hasWorkload {
 		return nil
 	}
-	x := row{File: f.Path, Test: upgradeTest}
-	upgrade, err := f.After(from)
+	after, err := f.After(from)
 	if err != nil {
-		x.Outcome, x.Message = refused, err.Error()
-		return r.add(x)
+		return r.add(row{File: f.Path, Test: upgradeTest, Outcome: refused, Message: err.Error()})
 	}
-	x.Tally, err = upgrade.Random(o.Random, o.Seed)
-	if x.Tally["rollback:breaks_invariant"] > 0 {
-		quote.Fprintf(o.Err, "warning: %s: after a rollback, the invariant of %s does not hold; add a "+
-			"function rollback that restores it, or never roll back\n", f.Machine.Name, from)
+	add := func(test string, tally luatest.Tally, err error) error {
+		if tally["rollback:breaks_invariant"] > 0 {
+			r.warn(o.Err, fmt.Sprintf("%s: after a rollback, the invariant of %s does not hold; add a "+
+				"migration whose reverse restores it, or never roll back", f.Machine.Name, from))
+		}
+		return r.add(row{File: f.Path, Test: test, Tally: tally}.withResult(err))
 	}
-	return r.add(x.withResult(err))
+	if migrates {
+		r.named++
+		switch tally, failure := after.Migrate(); {
+		case failure != nil || len(tally) > 0:
+			err = add(migrationsTest, tally, failure)
+		case !hasWorkload:
+			err = r.skip(ctx, f, migrationsTest+": no test leaves rows in "+from)
+		}
+	}
+	if err != nil || !hasWorkload {
+		return err
+	}
+	tally, err := after.Random(o.Random, o.Seed)
+	return add(upgradeTest, tally, err)
 }
 
 // nameNotRun reports the functions of a machine that the tests in the last rows have not run.

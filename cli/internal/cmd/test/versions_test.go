@@ -48,45 +48,69 @@ func (c shopCase) run(t *testing.T) {
 	}
 }
 
+// migration returns the field migrations with one that has these fields.
+func migration(fields string) string { return `migrations = { { name = "m", ` + fields + ` } },` }
+
 const (
-	goodConvert = `convert = { orders = function(o) return { cents = o.cents or o.price } end },`
-	badConvert  = `convert = { orders = function(o) return { cents = o.price + 0 } end },`
-	allCents    = `invariant = function() for _, o in orders:pairs() do assert(o.cents) end end,`
-	goodMigrate = `migrate = function()
-	  for id, o in orders:pairs() do orders:set(id, { cents = o.price }) end end,`
-	random  = "--random 40 "
-	upgrade = random + "--from v1.lua"
+	toCents  = `convert = { orders = function(o) return { cents = o.price } end }, `
+	toPrice  = `revert = { orders = function(o) return { price = o.cents } end }`
+	allCents = `invariant = function() for _, o in orders:pairs() do assert(o.cents) end end,`
+	hasPrice = `invariant = function() for _, o in orders:pairs() do assert(o.price) end end`
+	random   = "--random 40 "
+	upgrade  = random + "--from v1.lua"
 )
 
-func TestConvertRunsOnOwnRows(t *testing.T) {
+func TestMigrationsRunOnTheRowsOfTheEarlierTests(t *testing.T) {
+	const from, place = "--from v1.lua", `t.call("place", 1, 5)`
+	const own = `return { tests = { a = function(t) t.call("place", 1, 0.5) end,
+	  b = function(t) t.call("place", 2, 2) t.check(false) end, reads = function() end } }`
+	good := migration(toCents + toPrice)
+	rounds := migration(strings.Replace(toCents, "o.price", "math.floor(o.price)", 1) + toPrice)
 	for _, c := range []shopCase{
-		{name: "workload", fields: badConvert, flags: random, code: exit.Failed,
-			want: "reduced to:\n          t.call(\"place\""},
-		{name: "test", fields: badConvert, test: `t.call("place", 1, 5)`,
-			want: "never ran convert.orders\n"},
-		{name: "rows that expire", fields: badConvert + `internal = { drop = function()
-		   orders:delete(1) end }`, flags: random, workload: `{ "hold" }`, code: exit.Failed,
-			commands: `hold = function() orders:set(1, {}) timer.at(ctx.time() + 9, "drop") end`,
-			want:     "cannot be converted"},
-		{name: "good", fields: goodConvert, flags: random, wantNever: "never ran"},
-		{name: "no rows", fields: badConvert, want: "never ran commands.place, convert.orders\n"},
+		{name: "own tests", fields: good + allCents, oldTests: own, flags: from,
+			want: "migrations: 2 ok\n", wantNever: "migrations.m"},
+		{name: "the same tests", fields: good, test: place, more: `from = "v1.lua", `,
+			want: "migrations: 1 ok\n"},
+		{name: "loss", fields: rounds, oldTests: own, flags: from, code: exit.Failed,
+			want: "v1_test.lua:1: after 'a' on v1.lua, the push is refused: refused: migration 'm' loses"},
+		{name: "forgotten", fields: allCents, oldTests: own, flags: from, code: exit.Failed,
+			want: "the invariant"},
+		{name: "one way", fields: migration(toCents + `rollback = false, discards = { "orders" }`),
+			test: place, flags: from, want: "migrations: 1 ok\n"},
+		{name: "no rows", fields: good, flags: from,
+			want: "no test leaves rows in v1.lua\nnote  shop.lua: never ran commands.place, migrations.m"},
+		{name: "old fields", old: shop("1", "price = n", "", "migrate = function() end"), flags: from,
+			fields: strings.Replace(good, "{ {", `{ { name = "start", since = 1 }, {`, 1), oldTests: own,
+			want: "migrations: 2 ok\n"},
+		{name: "selected", fields: rounds, oldTests: own, flags: from + " --run ^it", want: "1 passed"},
 	} {
 		t.Run(c.name, c.run)
 	}
 }
 
 func TestUpgrade(t *testing.T) {
-	const crashes = `migrate = function() for _, o in orders:pairs() do o.a = o.b.c end end,`
-	const strict = `invariant = function() for _, o in orders:pairs() do assert(o.price) end end`
+	crashes := migration(`rollback = false,
+	  migrate = function() for _, o in orders:pairs() do o.a = o.b.c end end`)
+	// Only the workload of version 2 writes cents, so the push does not reach the statement.
+	reverse := func(statement string) string {
+		return migration(`migrate = function() end, rollback = function()
+		  for _, o in orders:pairs() do if o.cents then ` + statement + ` end end end`)
+	}
+	strict := shop("1", "price = n", "", hasPrice)
 	renamed := strings.Replace(shop("1", "price = n", "", ""), "place", "order", 1)
 	for _, c := range []shopCase{
-		{name: "migrate", fields: goodMigrate + allCents, flags: upgrade, want: "upgrade: 40 ok\n3 p"},
-		{name: "convert", fields: goodConvert + allCents, flags: upgrade, want: "upgrade: 40 ok\n3 p"},
+		{name: "good", fields: migration(toCents+toPrice) + allCents, flags: upgrade, old: strict,
+			want: "upgrade: 40 ok\n3 p"},
+		{name: "discards", flags: upgrade, want: "upgrade: 40 ok\n3 p", fields: migration(
+			`convert = { orders = function(o) o.cents = 0 return o end },
+			revert = { orders = function(o) o.cents = nil return o end }`)},
+		{name: "one way", fields: migration(toCents + `rollback = false, discards = { "orders" }`),
+			old: strict, flags: upgrade, want: "upgrade: 40 ok\n3 p"},
 		{name: "crash", fields: crashes, more: `from = "v1.lua", `, flags: random, code: exit.Failed,
 			want: "t.start(\"v1.lua\")\n          t.call(\"place\""},
 		{name: "forgotten", fields: allCents, flags: upgrade, code: exit.Failed, want: "t.push()\n"},
-		{name: "old rows", fields: `convert = { orders = function(o) o.cents = o.cents+0 return o end }`,
-			flags: upgrade, code: exit.Failed, want: "the push is refused: error: the row"},
+		{name: "old rows", flags: upgrade, code: exit.Failed, want: "the push is refused: ",
+			fields: migration(`rollback = false, convert = { orders = function(o) return o.cents+0 end }`)},
 		{name: "old timers", flags: upgrade, code: exit.Failed, want: "the timer of gone had a script " +
 			"error",
 			old: shop("1", `id = timer.at(ctx.time() + 1e10, "gone")`, "gone = function() end", "")},
@@ -96,20 +120,18 @@ func TestUpgrade(t *testing.T) {
 		{name: "own workload", old: renamed, fields: crashes, flags: upgrade, code: exit.Failed,
 			oldTests: `return { workload = function() return { "order", 1, 2 } end }`,
 			want:     `t.call("order", 1, 2)`},
-		{name: "rollback crashes", fields: `rollback = function() error("oh") end`, flags: upgrade,
-			code: exit.Failed, want: "t.rollback()\n"},
-		{name: "rollback refuses", fields: `rollback = function() fail("no") end`, flags: upgrade,
+		{name: "rollback crashes", fields: reverse(`error("oh")`), flags: upgrade, code: exit.Failed,
+			want: "t.rollback(\"*\")\n"},
+		{name: "rollback refuses", fields: reverse(`fail("no")`), flags: upgrade,
 			want: "1 rollback:no\n3 passed"},
-		{name: "rollback forgets", old: shop("1", "price = n", "", strict), flags: upgrade,
-			fields: `rollback = function() end`, code: exit.Failed, want: "the earlier invariant"},
-		{name: "one way", old: shop("1", "price = n", "", strict), flags: upgrade,
-			want: "1 rollback:breaks_invariant"},
-		{name: "one way is a warning", old: shop("1", "price = n", "", strict), flags: upgrade,
+		{name: "rollback forgets", old: strict, fields: reverse(""), flags: upgrade, code: exit.Failed,
+			want: "the earlier invariant"},
+		{name: "no migration", old: strict, flags: upgrade, want: "1 rollback:breaks_invariant"},
+		{name: "no migration is a warning", old: strict, flags: upgrade,
 			want: "warning: shop.lua: after a rollback, the invariant of v1.lua does not hold"},
 		{name: "same version", flags: random + "--from shop.lua", code: exit.Refused, want: "below 2"},
 		{name: "missing", flags: random + "--from v0.lua", code: exit.Refused, want: "v0.lua"},
 		{name: "outside", more: `from = "../v1.lua", `, code: exit.Refused, want: "or below it"},
-		{name: "not random", flags: "--from v1.lua", code: exit.Usage, want: "needs --random"},
 	} {
 		t.Run(c.name, c.run)
 	}
@@ -138,13 +160,13 @@ func TestTimersAreFollowed(t *testing.T) {
 
 func TestFunctionsThatNeverRanAreNamed(t *testing.T) {
 	const arm = `arm = function() timer.at(ctx.time() + 1e6, "ring") end`
-	const all = goodConvert + goodMigrate + `rollback = function() end,
-	  queries = { get = function() end }, internal = { ring = function() end }`
+	all := migration(toCents+toPrice) + `queries = { get = function() end },
+	  internal = { ring = function() end }`
 	for _, c := range []shopCase{
 		{name: "none", want: "note  shop.lua: never ran commands.arm, commands.place, queries.get, " +
-			"internal.ring, convert.orders, migrate, rollback\n1 passed"},
+			"internal.ring, migrations.m\n1 passed"},
 		{name: "JSON", test: `t.call("arm") t.call("place", 1, 2) t.query("get")`,
-			flags: "--output json", want: `"not_run":["convert.orders","migrate","rollback"]`},
+			flags: "--output json", want: `"not_run":["migrations.m"]`},
 		{name: "versions", test: `t.start("v1.lua") t.call("place", 1, 2) t.push() t.rollback()`,
 			want: "never ran commands.arm, commands.place, queries.get, internal.ring\n"},
 		{name: "refused", test: `t.fails("bad_arguments", "arm", 1)`, want: "ran commands.arm"},
