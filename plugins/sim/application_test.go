@@ -15,7 +15,7 @@ func drawApplication(seed uint64, base Options) Options {
 }
 
 func isApplication(o Options) bool {
-	return o.Script != nil && o.Script.Name == applicationIn(1).Name
+	return o.Script != nil && o.Script.Name == applicationIn(1, o.Language).Name
 }
 
 // TestApplicationMeetsEverything checks that calls, builds and conversions meet faults and each

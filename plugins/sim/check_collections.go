@@ -37,7 +37,7 @@ func (c *collectionsChecker) Checkpoint() {
 			continue
 		}
 		id, _ := h.Machine.Running()
-		if want := m.running(); (installed{string(id.Hash[:]), id.Language}) != want {
+		if want := m.running(); string(id.Hash[:]) != want.hash || id.Language != want.language {
 			w.Fail("collections", "host %d runs %x in language %d, want %x in language %d", h.ID, id.Hash,
 				id.Language, want.hash, want.language)
 		}

@@ -82,7 +82,7 @@ func drawMachine(o *Options, base Options) {
 	case rng.IntN(2) != 0:
 		o.Script = new(collectionsIn(1))
 	case o.Language >= applicationLanguage && o.Votes == VotesOfDisks:
-		o.Script = new(applicationIn(1))
+		o.Script = new(applicationIn(1, o.Language))
 		// Its operations and snapshots are larger than those of the others.
 		o.Wait = cmp.Or(base.Wait, max(o.Wait, Millisecond*25*core.Instant(o.Clients)))
 		o.ChunkBytes = cmp.Or(base.ChunkBytes, max(o.ChunkBytes, 4<<10))

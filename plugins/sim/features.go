@@ -36,17 +36,20 @@ const (
 	featureRetriesUsed     // the last retry of a timer failed
 
 	// The features of machines/application.lua; see also stepsCounter.
-	featureAnswered      // the script got the answer to a call
-	featureTimedOut      // the script got a timeout
-	featureSentByTwo     // two hosts sent the same call
-	featureLateAnswer    // an answer found no call
-	featureRetried       // the operator retried a held call
-	featureResumed       // the operator resumed the calls of another history
-	featureDuplicate     // duplicates kept a script from taking over
-	featureUnconvertible // a call read a row that cannot be converted
-	featureLaterForm     // a script read a row that a later version had converted
-	featureCancelled     // a build that was half done was cancelled
-	featureTagged        // an index over a list was read by pages with through
+	featureAnswered        // the script got the answer to a call
+	featureTimedOut        // the script got a timeout
+	featureSentByTwo       // two hosts sent the same call
+	featureLateAnswer      // an answer found no call
+	featureRetried         // the operator retried a held call
+	featureResumed         // the operator resumed the calls of another history
+	featureDuplicate       // duplicates kept a script from taking over
+	featureUnconvertible   // a call read a row that cannot be converted
+	featureLaterForm       // a script read a row that a later version had converted
+	featureCancelled       // a build that was half done was cancelled
+	featureTagged          // an index over a list was read by pages with through
+	featureMigrated        // a push applied migrations to rows within its entry
+	featureMigratedInSteps // a push left the rows to a conversion
+	featureReversed        // a rollback reverted rows
 	featureMovedInBuild
 	featureMovedInConversion
 	featurePushedInBuild
@@ -70,6 +73,7 @@ var featureNames = [features]string{
 	"held call retried",
 	"calls resumed", "push refused for duplicates", "row not convertible", "row of a later form",
 	"build cancelled", "index over a list read",
+	"migration applied", "migration applied in steps", "migration reversed",
 	"row renamed in a build", "row renamed in a conversion", "push in a build",
 	"push in a conversion", "rollback in a build", "rollback in a conversion",
 	"snapshot restored in a build", "snapshot restored in a conversion",

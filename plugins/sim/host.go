@@ -148,6 +148,9 @@ func (h *Host) open() error {
 	if h.namesDisk {
 		settings.Disk, settings.History = h.diskID, h.history
 		settings.Raft.FeatureLevel, settings.ServedLevel = core.NewestFeatureLevel(), core.ServedLevel
+		if h.w.application != nil && h.w.Options.Language < ledgerLanguage {
+			settings.Raft.FeatureLevel = core.LevelLanguage13 - 1 // the last that takes its convert
+		}
 		settings.NewHistory = core.HistoryID(h.ID)<<32 + core.HistoryID(h.incarnation)
 	}
 	h.handler, err = node.NewHandler(node.Config{

@@ -15,7 +15,9 @@ import (
 type applicationModel struct {
 	rows    map[int]modelRow
 	version int // of the running script
-	highest int // of all that have run
+	highest int // of all that have run, and whose forms rows may have
+
+	hasLedger bool // a rollback reverts the rows
 }
 
 // modelRow is a row; the machine explains its fields. u is -1 if the row has none.
@@ -50,6 +52,14 @@ func (r modelRow) in(form int) modelRow {
 	return r
 }
 
+// backIn returns the row in an earlier form.
+func (r modelRow) backIn(form int) modelRow {
+	for ; r.f > form; r.f-- {
+		r.c = (r.c + 101 - r.f%101) * 34 % 101
+	}
+	return r
+}
+
 // fieldsOf returns the fields of a result.
 func fieldsOf(r *core.Result) map[string]any {
 	fields, _ := decoded(string(r.Value)).(map[string]any)
@@ -75,7 +85,9 @@ func judgeApplication(
 	if c.s.w.application == nil {
 		return
 	}
-	m := &applicationModel{rows: map[int]modelRow{}}
+	m := &applicationModel{
+		rows: map[int]modelRow{}, hasLedger: c.s.w.Options.Language >= ledgerLanguage,
+	}
 	c.replay(func(a *appliedEntry) {
 		call := decodeCall(a.entry.Data, "", &a.entry)
 		judge(m, call, &a.result, a.entry.Index)
@@ -105,6 +117,12 @@ func (m *applicationModel) apply(c modelCall, r *core.Result) {
 	case reserved.Install, reserved.Push, reserved.Rollback:
 		m.version = integer(fieldsOf(r)["version"])
 		m.highest = max(m.highest, m.version)
+		if m.hasLedger && m.highest > m.version {
+			m.highest = m.version
+			for k, row := range m.rows {
+				m.rows[k] = row.backIn(m.version)
+			}
+		}
 	case "fill":
 		for k := 1; k <= key && decoded(string(r.Value)) == true; k++ {
 			m.rows[k] = modelRow{key: k, g: k % 50, n: k % 37, u: -1, f: m.version, c: k % 100}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
@@ -37,6 +38,8 @@ type cart struct {
 type installed struct {
 	hash     string
 	language uint32
+
+	hasOldFields bool // which ledgerLanguage refuses
 }
 
 // modelCall is a decoded command or query.
@@ -222,7 +225,7 @@ func (m *collectionsModel) running() installed {
 // install lets a repeated @install succeed only as long as its script runs.
 func (m *collectionsModel) install(c modelCall) string {
 	if len(m.scripts) == 0 {
-		return m.replace(installed{hashOf(c.text(1)), uint32(c.number(2))})
+		return m.replace(installed{hashOf(c.text(1)), uint32(c.number(2)), false})
 	}
 	if m.running().hash != hashOf(c.text(1)) {
 		return "!" + scripting.Installed
@@ -234,8 +237,13 @@ func (m *collectionsModel) push(c modelCall) string {
 	if m.running().hash != c.text(3) {
 		return "!" + scripting.Outdated
 	}
+	language := max(m.running().language, uint32(c.number(2)))
+	hasOldFields := strings.Contains(c.text(1), oldFields)
+	if hasOldFields && language >= ledgerLanguage {
+		return "!" + scripting.Refused
+	}
 	m.count(featurePushed)
-	return m.replace(installed{hashOf(c.text(1)), max(m.running().language, uint32(c.number(2)))})
+	return m.replace(installed{hashOf(c.text(1)), language, hasOldFields})
 }
 
 func (m *collectionsModel) upgrade(c modelCall) string {
@@ -244,9 +252,11 @@ func (m *collectionsModel) upgrade(c modelCall) string {
 		return "!" + scripting.Outdated
 	case now.language >= uint32(c.number(0)):
 		return "!" + scripting.Version
+	case now.hasOldFields:
+		return "!" + scripting.Refused
 	}
 	m.count(featureUpgraded)
-	return m.replace(installed{c.text(1), uint32(c.number(0))})
+	return m.replace(installed{c.text(1), uint32(c.number(0)), false})
 }
 
 func (m *collectionsModel) rollback(c modelCall) string {

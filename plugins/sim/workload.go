@@ -175,6 +175,20 @@ func failingCommand(name string) func(*mix, *Client) *Operation {
 	}
 }
 
+// ledgerLanguage is the first version of the language whose scripts list their migrations.
+const ledgerLanguage = 13
+
+// The fields by which later versions of Registers and of collectionsIn change the data.
+const (
+	oldFields = "migrate = function(from) life:set(life:get() + from) end, " +
+		"rollback = function(to) life:set(life:get() - to) end,"
+	listField = "migrations = (function(list) " +
+		"local function negate() life:set(0 - (life:get() or 0)) end " +
+		"for i = 1, %d do list[i] = { name = 'm' .. i, migrate = negate, rollback = negate } end " +
+		"return list end)({}),"
+	maxListed = 20
+)
+
 // push returns an upgrade to the next version of the running script. Every other version asks for
 // the oldest language, which keeps the one that runs, and the others for a later one.
 func push(m *mix, c *Client) *Operation {
@@ -182,21 +196,27 @@ func push(m *mix, c *Client) *Operation {
 	if !ok {
 		return failingCommand("nonsense")(m, c)
 	}
-	src := Registers()
-	src.Text = withVersion(src.Text, running.Version+1)
-	if c.w.hasCollections {
-		src = collectionsIn(running.Version + 1)
-	}
 	language := uint32(scripting.OldestLanguage)
 	if running.Version%2 == 1 {
 		const later = scripting.NewestLanguage - scripting.OldestLanguage
 		language += 1 + uint32((c.w.Options.Seed+uint64(running.Version/2))%later)
 	}
+	version, fields := running.Version+1, ""
+	if max(language, running.Language) >= ledgerLanguage {
+		language, fields = ledgerLanguage, fmt.Sprintf(listField, min(version/2, maxListed))
+	} else if c.w.Options.Votes != VotesOfDisks { // or the feature level refuses them
+		fields = oldFields
+	}
+	src := Registers()
+	src.Text = withVersion(src.Text, version, fields)
+	if c.w.hasCollections {
+		src = collectionsIn(version, fields)
+	}
 	data, err := scripting.EncodePushIn(src, running.Hash, language)
 	if err != nil {
 		c.w.Fail("workload", "encode a script: %v", err)
 	}
-	return &Operation{Name: reserved.Push, Args: []any{running.Version + 1}, Data: c.w.seeded(data)}
+	return &Operation{Name: reserved.Push, Args: []any{version}, Data: c.w.seeded(data)}
 }
 
 // rollback returns a rollback of the running script.

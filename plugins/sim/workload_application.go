@@ -1,25 +1,27 @@
 package sim
 
 import (
-	"bytes"
 	_ "embed" // for the machine
 	"fmt"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 )
 
 //go:embed machines/application.lua
-var applicationLua []byte
+var applicationLua string
 
-// applicationIn returns a version of the machine with indexes, conversions and outside calls. It
-// needs version 7 of the language, and VotesOfDisks.
-func applicationIn(version int) scripting.Source {
-	line := fmt.Appendf(nil, "version = %d\n", version)
-	return scripting.Source{
-		Name: "application.lua", Text: bytes.Replace(applicationLua, []byte("version = 1\n"), line, 1),
+// applicationIn returns a version of the machine with indexes, conversions and outside calls, for a
+// version of the language. It needs version 7, and VotesOfDisks.
+func applicationIn(version int, language uint32) scripting.Source {
+	edits := []string{"version = 1\n", fmt.Sprintf("version = %d\n", version)}
+	if language >= ledgerLanguage {
+		edits = append(edits, "convert = { rows = convert }", "migrations = migrations()")
 	}
+	text := strings.NewReplacer(edits...).Replace(applicationLua)
+	return scripting.Source{Name: "application.lua", Text: []byte(text)}
 }
 
 // applicationLanguage is the first version of the language in which applicationIn runs.
@@ -27,6 +29,15 @@ const applicationLanguage = 7
 
 // The rows of the machine. A step of a build or a conversion takes stepRows, so each has two.
 const stepRows, filledRows = 1000, 1040
+
+// rowsToFill returns the number of rows with which the map begins. A migration converts filledRows
+// within its entry, so some worlds have enough for a conversion in steps.
+func (o Options) rowsToFill() int {
+	if o.Language >= ledgerLanguage && o.Seed%8 == 0 {
+		return deploy.MaxInEntry + 40
+	}
+	return filledRows
+}
 
 // maxBallast bounds the padding of a write, in bytes. A node takes a snapshot only after entries as
 // large as the last one.
@@ -62,7 +73,7 @@ func applicationWorkload(w *World) func(c *Client) *Operation {
 	return func(c *Client) *Operation {
 		isFilled = isFilled || c.last != nil && c.last.Fate == Acked
 		if !isFilled {
-			return c.command("fill", filledRows)
+			return c.command("fill", w.Options.rowsToFill())
 		}
 		if running, ok := c.running(); ok && w.now >= nextChange {
 			nextChange = w.now + core.Instant(w.workload.Int64N(int64(5*Second/2)))
@@ -106,18 +117,24 @@ func writeRow(_ *mix, c *Client) *Operation {
 // changeScript returns one of the commands of a push or a rollback, in any order.
 func (c *Client) changeScript(running scripting.Identity) *Operation {
 	rng := c.w.workload
-	version := running.Version + 1 + rng.IntN(5)/4
+	next := applicationIn(running.Version+1+rng.IntN(5)/4, running.Language)
 	var data []byte
 	var err error
 	switch n := rng.IntN(12); {
 	case n < 4:
-		data, err = scripting.EncodePrepare(applicationIn(version), running.Hash)
+		data, err = scripting.EncodePrepare(next, running.Hash)
 	case n < 5:
 		data, err = scripting.EncodePrepare(scripting.Source{}, running.Hash)
 	case n < 6:
 		data, err = scripting.EncodeCancel()
 	case n < 10:
-		data, err = scripting.EncodePush(applicationIn(version), running.Hash)
+		data, err = scripting.EncodePush(next, running.Hash)
+	case n < 11 && running.Language >= ledgerLanguage && running.Version > 3:
+		data, err = scripting.Change{ // to a version with the same indexes, which may never have run
+			IsRollback: true, Source: applicationIn(running.Version-3, running.Language),
+			Language: running.Language, Replaces: running.Hash,
+		}.Command()
+		data = c.w.seeded(data)
 	default:
 		data, err = scripting.EncodeRollback(running.Hash)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	_ "embed" // for the machine
 	"fmt"
+	"strings"
 	"testing/fstest"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -16,20 +17,21 @@ var collectionsLua []byte
 
 // collectionsIn returns a version of the machine that adds every kind of collection and allow to
 // Registers. It needs version 6 of the language.
-func collectionsIn(version int) scripting.Source {
+func collectionsIn(version int, fields ...string) scripting.Source {
 	src, _ := scripting.ReadSourceFS(fstest.MapFS{ // never fails: the files are in memory
-		"collections.lua": {Data: withVersion(collectionsLua, version)},
+		"collections.lua": {Data: withVersion(collectionsLua, version, fields...)},
 		"registers.lua":   {Data: registersLua},
 	}, "collections.lua")
 	return src
 }
 
-// withVersion returns the text of a machine of version 1 with another version.
-func withVersion(text []byte, version int) []byte {
+// withVersion returns the text of a machine of version 1 with another version, and further fields.
+func withVersion(text []byte, version int, fields ...string) []byte {
 	if version == 1 {
 		return text
 	}
-	return bytes.Replace(text, []byte("version = "), fmt.Appendf(nil, "version = %d, --", version), 1)
+	line := fmt.Appendf(nil, "version = %d, %s --", version, strings.Join(fields, " "))
+	return bytes.Replace(text, []byte("version = "), line, 1)
 }
 
 // The numbers of keys in the collections. They are small, so that operations collide.

@@ -115,7 +115,7 @@ func build(o Options) *World {
 	stream := func(n uint64) *rand.Rand { return rand.New(rand.NewPCG(o.Seed, n)) }
 	w.schedule, w.workload = stream(streamSchedule), stream(streamWorkload)
 	w.network, w.disk = stream(streamNetwork), stream(streamDisk)
-	if bytes.Equal(w.source.Text, applicationLua) {
+	if bytes.Equal(w.source.Text, applicationIn(1, o.Language).Text) {
 		w.application = &application{w: w, rng: stream(streamApplication), responses: map[string]string{}}
 	}
 	w.Net = newNetwork(w)

@@ -110,7 +110,8 @@ local function settled(answer, id)
 end
 
 -- f is the form of a row. c changes with each form, so it shows every step that was left out or
--- repeated. A row with p changes at each call, which the machine has to refuse.
+-- repeated. A row with p changes at each call, which the machine has to refuse. This is for the
+-- versions of the language before 13.
 local function convert(row)
   while row.f < version do
     row.f = row.f + 1
@@ -118,6 +119,25 @@ local function convert(row)
   end
   if row.p then row.c = row.c + 1 end
   return row
+end
+
+-- migrations takes the same steps from version 13 on. They lose p, which the machine has to refuse.
+local function migrations()
+  local list = {}
+  for form = 2, version do
+    list[form - 1] = {
+      name = "form" .. form,
+      convert = { rows = function(row)
+        row.f, row.c, row.p = form, (row.c * 3 + form) % 101, nil
+        return row
+      end },
+      revert = { rows = function(row)
+        row.f, row.c = form - 1, (row.c - form) * 34 % 101
+        return row
+      end },
+    }
+  end
+  return list
 end
 
 return {

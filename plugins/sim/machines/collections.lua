@@ -4,6 +4,7 @@
 local registers = require "registers"
 
 local awarded = state.value("awarded", 0)
+local life = state.value("awards", 0) -- later versions migrate it
 local scores = state.map("scores", { order = "value" })
 local players = state.map("players", { order = "score", scan = true })
 local carts = state.map("carts", { expires = true, changes = true })
@@ -15,6 +16,7 @@ for name, f in pairs(registers.queries) do queries[name] = f end
 
 function commands.award(name, points, mark)
   awarded:set(awarded:get() + points)
+  life:set(life:get() + 1)
   players:set(name, { score = scores:add(name, points), by = ctx.user() })
   return scores:rank(name, { by = "value" })
 end
@@ -67,7 +69,6 @@ return {
   name = "collections",
   version = 1,
   limits = registers.limits, commands = commands, queries = queries,
-  migrate = registers.migrate, rollback = registers.rollback,
 
   allow = function(user, command) return user ~= "guest" or command ~= "prune" and command ~= "drop" end,
 

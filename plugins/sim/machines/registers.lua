@@ -3,7 +3,7 @@
 
 local kv = state.map("kv")
 local litter = state.map("litter")
-local life = state.value("life", 0)
+local life = state.value("life", 0) -- later versions migrate it
 
 local kept = 16 -- elements of a list
 
@@ -68,6 +68,7 @@ return {
     -- shout leaves events and a random number.
     shout = function(words, mark)
       for i = 1, words do emit("words", { i, mark }) end
+      life:set(life:get() + words)
       litter:set("heard", math.random(1000))
       return ctx.index()
     end,
@@ -91,9 +92,6 @@ return {
     len = function() return kv:len() end,
     spin = function() while true do end end,
   },
-
-  migrate = function(from) life:set(life:get() + from) end,
-  rollback = function(to) life:set(life:get() - to) end,
 
   invariant = function()
     for _, key in ipairs({ "spin", "swell", "stumble", "never" }) do
