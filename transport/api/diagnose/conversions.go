@@ -31,9 +31,9 @@ func stoppedConversions(v *View) (list []Finding) {
 		f := finding(Warning, causeConversionStopped, v.answered(),
 			"the conversion of %s has stopped at a row that fails or does not fit", name)
 		f.advise(look("tidelock script show").saying("print the row and the error"),
-			do(actFixScript, "set or delete the row by a command, or push a version whose convert.%s "+
-				"accepts it; if the error is machine-full, raise the size limit instead; if it is "+
-				"memory-full, do as it says", name))
+			do(actFixScript, "overwrite or delete the row by a command, or push a version whose "+
+				"migration discards what the row loses; if the error is machine-full, raise the size "+
+				"limit instead; if it is memory-full, do as it says"))
 		list = append(list, f)
 	}
 	return list
