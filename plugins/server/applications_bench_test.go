@@ -99,7 +99,8 @@ func longestWait(b *testing.B, n *Node, work func()) float64 {
 func BenchmarkWritesDuringSteps(b *testing.B) {
 	for name, next := range map[string]scripting.Source{
 		"build":   ledgerOf(2, `indexes = { ab = { "a", "b" } }`, ""),
-		"convert": ledgerOf(2, "", `convert = { rows = function(row) row.a = 0 return row end }`),
+		"convert": ledgerOf(2, "", `migrations = { { name = "c", rollback = false,
+			convert = { rows = function(row) row.c = 0 return row end } } }`),
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

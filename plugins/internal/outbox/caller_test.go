@@ -290,7 +290,8 @@ func TestAnotherHistorySendsNothingUntilItIsResumed(t *testing.T) {
 }
 
 func TestMigrationThatMakesTheOutboxOfARestoredMachineIsPaused(t *testing.T) {
-	const migrate = `version = 2, migrate = function() services.b:call(0, "settled", 0) end`
+	const migrate = `version = 2, migrations = { { name = "tell", rollback = false,
+		migrate = function() services.b:call(0, "settled", 0) end } }`
 	for _, c := range []struct {
 		after   core.HistoryID
 		version string

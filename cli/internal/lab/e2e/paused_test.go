@@ -29,7 +29,10 @@ return { name = "billing", version = %d,
   queries = { ticks = function() return ticks:get() end },
   internal = { bill = function()
     ticks:set(ticks:get() + 1) bank:call("bill") timer.at(ctx.time() + 200, "bill") end },
-  migrate = function(from) if from == 1 then bank:call("planned") end end }`
+  migrations = { %s } }`
+
+const billingMigration = `{ name = "tell", rollback = false,
+  migrate = function() bank:call("planned") end }`
 
 // The secrets of a service and of a webhook; each is unlikely to occur by chance.
 const headerSecret, urlSecret, signingSecret, webhookSecret = "k3y0fB4nk", "p4th0fB4nk",
@@ -95,7 +98,7 @@ func TestOnlyTheLiveHistorySendsAndNothingShowsSecrets(t *testing.T) {
 	t.Cleanup(server.Close)
 	b.url = server.URL
 	c := programs.Cluster(t, 2, "--config", b.config(t, "first"), "--script",
-		b.file(t, "billing.lua", fmt.Sprintf(billingScript, 1)))
+		b.file(t, "billing.lua", fmt.Sprintf(billingScript, 1, "")))
 	c.Settled(t, 2)
 	routes := fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
 	c.Node(1).Stop(t)
@@ -106,7 +109,7 @@ func TestOnlyTheLiveHistorySendsAndNothingShowsSecrets(t *testing.T) {
 		o := c.Client(t, "calls", "list")
 		return o.Code == exit.OK && !strings.Contains(o.Out, "answered")
 	})
-	next := b.file(t, "next.lua", fmt.Sprintf(billingScript, 2))
+	next := b.file(t, "next.lua", fmt.Sprintf(billingScript, 2, billingMigration))
 	c.Client(t, "script", "push", next, "--plan").Want(t, exit.OK, "OK")
 	c.Client(t, "call", "tell", "pending").Want(t, exit.OK, "")
 	c.Client(t, "call", "begin").Want(t, exit.OK, "")

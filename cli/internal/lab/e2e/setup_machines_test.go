@@ -98,8 +98,10 @@ func rollbackJob(s *site) {
 	d.run(write, "integer", 1, "", "euros").ok()
 	d.run("raft-client machine create tenant-template --script prices.lua").ok()
 	d.run("raft-client machine create tenant-1 --like tenant-template").ok()
-	d.run(write, "{ cents: integer }", 2, "rollback = function() for item, p in prices:pairs() do "+
-		"prices:set(item, p.cents / 100) end end,", "{ cents = euros * 100 }").ok()
+	const cents = `migrations = { { name = "cents", ` +
+		`convert = { prices = function(euros) return { cents = euros * 100 } end }, ` +
+		`revert = { prices = function(p) return p.cents / 100 end } } },`
+	d.run(write, "{ cents: integer }", 2, cents, "{ cents = euros * 100 }").ok()
 	d.run("raft-client script push prices.lua --on-machine 'tenant-*'").ok()
 	for _, name := range []string{"tenant-1", "tenant-2", "tenant-3"} {
 		d.run("raft-client machine create %s --like tenant-template", name).ok()
@@ -111,7 +113,6 @@ func rollbackJob(s *site) {
 	rollback := fmt.Sprintf("RAFT_TOKEN=%s raft-client script rollback",
 		d.run("raft-client token create deploy").ok())
 
-	d.run("%s --skip-function --on-machine tenant-1", rollback).exits(exit.Refused, `do not fit`)
 	d.run("%s --to 1 --plan --on-machine 'tenant-*'", rollback).is(`(?s)(ok +from=2 version=1.*){4}`)
 	d.run("%s --on-machine tenant-3", rollback).is(`^OK version=1`)
 	d.run("%s --to 1 --on-machine 'tenant-*'", rollback).is(`(?s)(changed +version=1.*){4}`)

@@ -30,7 +30,8 @@ func tally2(t *testing.T, first string) string {
 	}
 	next := strings.NewReplacer("version = 1", "version = 2",
 		"return {", "local total = state.value(\"total\", 0)\nreturn {\n"+
-			"migrate = function(from) total:set(tally:len()) end,",
+			`migrations = { { name = "total", migrate = function() total:set(tally:len()) end,
+			rollback = function() total:set(0) end } },`,
 		"queries = {", "queries = { total = function() return {total:get(), tally:len()} end,",
 		"return n", "total:set(total:get() + 1) return n").Replace(string(text))
 	return next

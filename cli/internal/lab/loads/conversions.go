@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/rules"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
 	"github.com/tidelock-raft/tidelock/plugins/server"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 )
 
 const (
@@ -18,19 +19,29 @@ const (
 	conversionMemory, plentyOfMemory = 4 << 20, 1 << 30
 )
 
-// paddedScript has its version, the number of rows and the length of each as parameters.
+// paddedScript has its version, the number of rows and its migrations as parameters. The further
+// rows make the map too large for a conversion within the entry of a push.
 const paddedScript = `local rows = state.map("rows")
 return {
   name = "padded", version = %d,
   commands = { fill = function() for i = 1, %d do rows:set(i, "") end end },
-  convert = { rows = function() return string.rep("x", %d) end },
+  migrations = { %s },
 }`
 
-// conversionLoad pushes versions whose conversions change the length of all rows.
+// paddedMigration has its version, the number of rows and the length of each as parameters.
+const paddedMigration = `{ name = "v%d", rollback = false, discards = { "rows" }, convert = {
+  rows = function(row, key) return key <= %d and string.rep("x", %d) or row end } },`
+
+// conversionLoad pushes versions whose conversions change the length of paddedRows rows.
 type conversionLoad struct {
-	machine *whole.Machine
-	judge   *rules.Judge
-	version int
+	machine    *whole.Machine
+	judge      *rules.Judge
+	version    int
+	migrations string
+}
+
+func (l *conversionLoad) script() string {
+	return fmt.Sprintf(paddedScript, l.version, paddedRows+deploy.MaxInEntry, l.migrations)
 }
 
 // conversions returns that load. Other loads would be refused under its memory limit.
@@ -41,7 +52,7 @@ func conversions() []whole.Part {
 		OnlyBecause: "only an operator pushes a script",
 		Meets:       []string{"zones", "size-limit", "crashes", "hangs", "cuts", "delays"},
 		Prepare: func(w *whole.World) {
-			l.machine = w.PlaceNamed("padded", fmt.Sprintf(paddedScript, l.version, paddedRows, 0))
+			l.machine = w.PlaceNamed("padded", l.script())
 		},
 		Configure: func(w *whole.World, c *server.Config) {
 			w.Host(c.ID).MemoryLimit.CompareAndSwap(0, plentyOfMemory)
@@ -65,6 +76,7 @@ func conversions() []whole.Part {
 // in one round, or all of it. The conversion meets a fault, and ends by itself once there is room.
 func (l *conversionLoad) grow(w *whole.World) bool {
 	bytes := whole.Pick[int64](w, conversionMemory/2, conversionMemory)
+	empty, _ := w.Replica(awaitLeader(w, l.machine.Name), l.machine.Name)
 	w.Expect("memory_low", "no_memory", "conversion_stopped", "script_mismatch")
 	w.Unsettle(fmt.Sprintf("a conversion needs %d bytes of %d", bytes, conversionMemory))
 	limitMemory(w, conversionMemory)
@@ -84,9 +96,9 @@ func (l *conversionLoad) grow(w *whole.World) bool {
 		"after a conversion that needs %d bytes of %d, cluster why says %s", bytes, conversionMemory, why)
 
 	limitMemory(w, plentyOfMemory)
-	l.awaitSize(w, func(size int64) bool { return size >= bytes })
+	l.awaitSize(w, func(size int64) bool { return size >= empty.Size+bytes-bytes/paddedRows })
 	l.push(w, 0)
-	l.awaitSize(w, func(size int64) bool { return size < bytes/paddedRows+paddedRows*100 })
+	l.awaitSize(w, func(size int64) bool { return size < empty.Size+bytes/paddedRows })
 	return true
 }
 
@@ -102,8 +114,8 @@ func limitMemory(w *whole.World, bytes int64) {
 func (l *conversionLoad) push(w *whole.World, bytes int64) {
 	l.version++
 	file := filepath.Join(w.Dir, "padded.lua")
-	text := fmt.Appendf(nil, paddedScript, l.version, paddedRows, bytes/paddedRows)
-	w.Check(os.WriteFile(file, text, 0o600))
+	l.migrations += fmt.Sprintf(paddedMigration, l.version, paddedRows, bytes/paddedRows)
+	w.Check(os.WriteFile(file, []byte(l.script()), 0o600))
 	_, _ = w.Try("script push", file, "--on-machine", l.machine.Name) // grow checks the outcome
 }
 

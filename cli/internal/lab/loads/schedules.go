@@ -74,6 +74,7 @@ func (l *schedulesLoad) push(w *whole.World) bool {
 	l.version++
 	file := filepath.Join(w.Dir, "rota.lua")
 	w.Check(os.WriteFile(file, []byte(rules.RotaScript(l.version)), 0o600))
+	l.must(w, "call open")
 	l.must(w, "script push", file)
 	return true
 }

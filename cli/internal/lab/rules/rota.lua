@@ -17,10 +17,18 @@ for _, name in ipairs { "all", "once", "even" } do
   end
 end
 
+-- Each version notes when it has taken over, once the command open has run.
+local migrations = {}
+for v = 2, version do
+  migrations[v - 1] = { name = "v" .. v, rollback = false, migrate = function()
+    if runs:has("none") then pushes:set(v, ctx.time()) end
+  end }
+end
+
 return {
   name = "rota", version = version, internal = internal, schedules = schedules,
-  migrate = function() pushes:set(version, ctx.time()) end,
-  commands = { mode = function(m) mode:set(m) end },
+  migrations = migrations,
+  commands = { mode = function(m) mode:set(m) end, open = function() runs:set("none", 0) end },
   queries = { account = function()
     local account = { runs = { none = 0 }, pushes = {} }
     for key, n in runs:pairs() do account.runs[key] = n end

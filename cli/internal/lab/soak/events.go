@@ -38,10 +38,9 @@ var events = []struct {
 var version2 = []string{
 	"---@field parcel? string", "---@field parcel? string\n---@field currency? string",
 	"revision = 0,", `revision = 0, currency = "EUR",`,
-	"version = 1,", `version = 2, convert = { orders = function(order)
-		order.currency = order.currency or "EUR"
-		return order
-	end },`,
+	"version = 1,", `version = 2, migrations = { { name = "currency",
+		convert = { orders = function(order) order.currency = "EUR" return order end },
+		revert = { orders = function(order) order.currency = nil return order end } } },`,
 	"---@type tidelock.Machine", "function queries.audit() invariant() end\n---@type tidelock.Machine",
 }
 

@@ -12,16 +12,25 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 )
 
-// padded has its version and the body of its function in convert as parameters.
+// padded has its version and its migrations as parameters.
 const padded = `local rows = state.map("rows")
 	return { name = "padded", version = %d,
 	  commands = {
 	    fill = function(n) for i = 1, n do rows:set(i, "") end end,
 	    toss = function(lo, hi) for i = lo, hi do rows:delete(i) end end,
 	    toss_later = function(lo, hi) timer.at(ctx.time() + 60000, "toss", lo, hi) end },
-	  convert = { rows = function(row, key) %s end } }`
+	  migrations = { %s } }`
+
+// paddedBy returns version 2 of padded, with a body of convert for the first paddedRows rows. The
+// others make the map too large for a conversion within the entry of the push.
+func paddedBy(body string) []byte {
+	return fmt.Appendf(nil, padded, 2, fmt.Sprintf(`{ name = "pad", rollback = false,
+	  discards = { "rows" }, convert = { rows = function(row, key)
+	    if key > %d then return row end %s end } }`, paddedRows, body))
+}
 
 const (
 	paddedRows   = 200
@@ -32,9 +41,9 @@ const (
 // padding is a cluster of three nodes with a machine that runs padded.
 type padding struct{ hoard }
 
-// withPadding runs a test on a machine with paddedRows empty rows. A zero diskBytes is no limit.
+// withPadding runs a test on a machine with empty rows. A zero diskBytes is no limit.
 func withPadding(t *testing.T, name string, diskBytes int64, test func(*testing.T, padding)) {
-	first := fmt.Sprintf(padded, 1, "return row")
+	first := fmt.Sprintf(padded, 1, "")
 	o := Options{Nodes: 3, Script: first, Adjust: func(c *server.Config) { c.DiskReserve = 0 }}
 	withHosting(t, o, func(t *testing.T, h hosting) {
 		p := padding{hoard{h, name}}
@@ -45,7 +54,7 @@ func withPadding(t *testing.T, name string, diskBytes int64, test func(*testing.
 		if name != core.DefaultMachine {
 			p.CreateMachine(name, first, 3)
 		}
-		p.Check(p.call(1, "fill", paddedRows))
+		p.Check(p.call(1, "fill", paddedRows+deploy.MaxInEntry))
 		test(t, p)
 	})
 }
@@ -78,7 +87,7 @@ func (p padding) client(line string) string {
 // push pushes a version with this body of the function in convert.
 func (p padding) push(body string) {
 	file := filepath.Join(p.Dir, "padded.lua")
-	p.Check(os.WriteFile(file, fmt.Appendf(nil, padded, 2, body), 0o600))
+	p.Check(os.WriteFile(file, paddedBy(body), 0o600))
 	p.client("script push " + file)
 }
 
@@ -186,9 +195,9 @@ func TestConversionWaitsForARowThatNeverFits(t *testing.T) {
 func TestConversionThatHasFailedIsNotRepeated(t *testing.T) {
 	withPadding(t, "padded", 0, func(_ *testing.T, p padding) {
 		p.limitMemory(paddedMemory)
-		next := scripting.Source{Name: "padded.lua", Text: fmt.Appendf(nil, padded, 2,
+		next := scripting.Source{Name: "padded.lua", Text: paddedBy(
 			`if key == 190 then error("memory-full") end return string.rep("x", 20000)`)}
-		running := sha256.Sum256(fmt.Appendf(nil, padded, 1, "return row"))
+		running := sha256.Sum256(fmt.Appendf(nil, padded, 1, ""))
 		push := must(scripting.EncodePushIn(next, running, scripting.NewestLanguage))
 		must(p.machine(1, p.name).Do(p.limit(), core.Request{Kind: core.RequestCommand, Data: push}))
 		p.Pass(10 * time.Second)
