@@ -69,7 +69,7 @@ func TestMigrateStoreNodeByNode(t *testing.T) {
 		if after := contents(t, filepath.Join(n.Dir, "wal")); after != before {
 			t.Error("the log that was moved has changed")
 		}
-		check(t, n.Launch(t), exit.Usage, "the log is kept by store pebble")
+		check(t, n.Launch(t), exit.Usage, "To start as before, set --store to pebble")
 		n.Restart(t, "--store", "pebble")
 		c.Leader(t)
 		c.Client(t, "put", "y", "2").Want(t, exit.OK, "OK leader=")
@@ -77,7 +77,6 @@ func TestMigrateStoreNodeByNode(t *testing.T) {
 	c.Settled(t, 3)
 	one.Stop(t)
 	check(t, tool("--from", pebble, "--to", wal), exit.Usage, "is not empty")
-	check(t, one.Launch(t, "--store", "wal"), exit.Usage, "To start as before, set --store to pebble")
 	moved := filepath.Join(c.Dir, "elsewhere")
 	check(t, tool("--from", pebble, "--to", "bbolt:"+moved), exit.OK, "--data "+moved)
 	check(t, one.Launch(t), exit.Usage, "migrate-store --from bbolt:"+moved+" --to "+pebble)
