@@ -185,8 +185,8 @@ func TestEarlierKVIsReplaced(t *testing.T) {
 func TestEarlierLanguagesGetTheBuiltInMachinesOfRelease9(t *testing.T) {
 	for name, newest := range map[string]Source{"kv4": NewestKV(), "redis5": NewestRedis()} {
 		want := sha256.Sum256(retired(t, name).Text)
-		l := installedIn(t, newest, oldLanguage)
-		if scriptOf(l).Hash != want || !l.IsLocal(want) || scriptOf(machineIn(t, newest, 9)).Hash != want {
+		l, m := installedIn(t, newest, oldLanguage), machineIn(t, newest, 9)
+		if scriptOf(l).Hash != want || !l.IsLocal(want) || scriptOf(m).Hash != want {
 			t.Errorf("got %s, want %s", l, name)
 		}
 	}

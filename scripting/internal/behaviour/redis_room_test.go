@@ -212,7 +212,9 @@ func TestManyMembersAreRemovedWithTheLongOnes(t *testing.T) {
 
 func TestNewestRedisTakesOverFromEachVersion(t *testing.T) {
 	const marked = "\xff\xff\xff\xff\xff\xff\xff\xffk"
-	for name, language := range map[string]uint32{"redis2": 7, "redis3": 8, "redis4": 9, "redis5": 12} {
+	for name, language := range map[string]uint32{
+		"redis2": 7, "redis3": 8, "redis4": 9, "redis5": 12,
+	} {
 		l := installedIn(t, retired(t, name), language)
 		l.redis("rpush l a b c")
 		l.redis("set " + marked + " v")
@@ -223,7 +225,8 @@ func TestNewestRedisTakesOverFromEachVersion(t *testing.T) {
 		l.say("get "+marked, `"v"`)
 		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 3"))), "3")
 		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 4"))), "4")
-		if l.do(rollbackOf(t, l.Machine)); (l.Version() == 5) != (name == "redis5") {
+		l.do(rollbackOf(t, l.Machine))
+		if (l.Version() == 5) != (name == "redis5") {
 			t.Errorf("%s: got version %d after a rollback", name, l.Version())
 		}
 	}

@@ -117,7 +117,8 @@ func TestConversionStopsAtTheLimitUntilThatIsSet(t *testing.T) {
 	l.limitTo(7000)
 	l.finish()
 	size, limit := l.Size()
-	if n := l.stored("c"); n == 0 || n == manyRows || size > limit+500 || l.StoppedConversions() == nil {
+	n := l.stored("c")
+	if n == 0 || n == manyRows || size > limit+500 || l.StoppedConversions() == nil {
 		t.Fatalf("got %d converted rows, size %d of %d, stopped %v", n, size, limit,
 			l.StoppedConversions())
 	}

@@ -55,6 +55,7 @@ func (d *definition) refuseOldFields(t *lua.Table) error {
 	return e
 }
 
+// Error returns the file, the line and the message.
 func (e *OldFieldsError) Error() string { return e.Unwrap().Error() }
 
 // Unwrap returns the *bundle.ScriptError.

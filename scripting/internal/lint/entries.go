@@ -70,7 +70,8 @@ func (w *flow) enterMigrations() {
 			f.isCalledByNode = true
 			w.rows[m.Map].put(w.returned(&call{callee: f}, 0).without(unknownKind))
 		}
-		if w.upgrades = append(w.upgrades, f); isOutdated {
+		w.upgrades = append(w.upgrades, f)
+		if isOutdated {
 			w.outdated = append(w.outdated, f)
 		}
 	}

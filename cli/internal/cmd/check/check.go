@@ -153,9 +153,10 @@ func report(o Options, list []finding) error {
 		head := location + ": "
 		for line := range strings.SplitSeq(f.Message, "\n  ") { // an example keeps its lines
 			_, err := quote.Fprintf(o.Out, "%s%s\n", head, strings.ReplaceAll(line, "\n", " "))
-			if head = "  "; err != nil {
+			if err != nil {
 				return err
 			}
+			head = "  "
 		}
 	}
 	if noted != nil {

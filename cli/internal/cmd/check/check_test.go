@@ -11,6 +11,15 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
+const newForm = `testdata/unlisted.lua:3: migrate, convert ` +
+	`and rollback now belong to a migration
+  If version 7 runs, delete the work that it has done, and move only new work into the list:
+    migrations = {
+      { name = "start", since = 7 },
+      { name = "v8", migrate = function() … end, rollback = function() … end },
+    },
+`
+
 func TestCheck(t *testing.T) {
 	const unused = "testdata/warned.lua:1: warning: no command or query uses the collection " +
 		"'unused' [unused-collection]\n"
@@ -52,14 +61,7 @@ func TestCheck(t *testing.T) {
 				`"name":"unused-collection"}]` + "\n", ""},
 		{[]string{"testdata/listed.lua", "--strict"}, exit.OK,
 			"testdata/listed.lua: migration: carts@03b2fbbaa11b\n", ""},
-		{[]string{"testdata/unlisted.lua"}, exit.Refused, `testdata/unlisted.lua:3: migrate, convert ` +
-			`and rollback now belong to a migration
-  If version 7 runs, delete the work that it has done, and move only new work into the list:
-    migrations = {
-      { name = "start", since = 7 },
-      { name = "v8", migrate = function() … end, rollback = function() … end },
-    },
-`, ""},
+		{[]string{"testdata/unlisted.lua"}, exit.Refused, newForm, ""},
 		{[]string{"testdata/lines.lua"}, exit.Refused, "testdata/lines.lua:1: two lines\n", ""},
 		{[]string{"testdata/late.lua"}, exit.OK, "testdata/late.lua:3: warning: require within a " +
 			"function; call it at the top of the file, and keep what it returns in a local " +
