@@ -11,7 +11,7 @@ func Parts() []whole.Part {
 	return append([]whole.Part{
 		crashes(), hangs(), cuts(), delays(), clocks(), gateway(), brokenBackups(),
 		lostDisks(), fullDisks(), fullDiskKills(), damagedFiles(), olderCopies(),
-		restarts(), replacements(), transportSwaps(),
+		restarts(), replacements(), transportSwaps(), storeSwaps(),
 	}, append(episodes(), commands()...)...)
 }
 

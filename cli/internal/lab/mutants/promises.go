@@ -9,9 +9,16 @@ var promises = []Mutant{
 		New: "final, reason := c.isFinal(t, e, err); final || t.window != nil {",
 	}, {
 		Name: "swaps: every address belongs to the first transport",
-		File: "transport/multi/multi.go", Parts: "transport-swaps", Rule: "steps",
-		Old: "cmp.Or(name, t.names[0])",
-		New: "cmp.Or(t.names[0], name)",
+		File: "transport/multi/multi.go", Test: "TestAddressNamesTheTransport",
+		Package: "transport/multi",
+		Old:     "cmp.Or(name, t.names[0])",
+		New:     "cmp.Or(t.names[0], name)",
+	}, {
+		Name: "swaps: a spare dials without TLS",
+		File: "transport/link/tls.go", Test: "TestNoSpareIsAWayAroundTLS",
+		Package: "transport/link",
+		Old:     "t.dial(ctx, to, t.identity != nil)",
+		New:     "t.dial(ctx, to, t.identity != nil && to.attempt.name == \"\")",
 	}, {
 		Name: "swaps: discovery follows a member by the transport that it advertises",
 		File: "plugins/server/internal/discovery/addresses.go", Test: "TestAddressKeepsItsTransport",

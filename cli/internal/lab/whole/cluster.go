@@ -68,8 +68,8 @@ type Cluster struct {
 	t       *testing.T
 	options Options
 	name    string
-	script  string // its file; empty: none
-	swapped string // see SetTransport; empty: there was no swap
+	script  string  // its file; empty: none
+	swapped Plugins // see SetPlugins; zero: there was no swap
 	hosts   map[core.NodeID]*Host
 	volumes sync.Map // the newest Host.Volume by core.NodeID, for WasDiskLow
 	clients *memnet.Process

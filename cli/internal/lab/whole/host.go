@@ -50,7 +50,9 @@ type Host struct {
 	Moves int            // counts the changes of its address for peers
 	Taken netip.AddrPort // an address for peers that it has taken over from another host; or zero
 
-	// Listeners are its transports during a swap; nil: it has only Listener.
+	// Swapped are its plugins during a swap; zero: those of the cluster.
+	Swapped Plugins
+	// Listeners are its transports, if it has several; nil: it has only Listener.
 	Listeners []Listener
 
 	SiteHost
@@ -146,11 +148,10 @@ func (h *Host) TryStart() error {
 	config := server.Config{
 		ID: h.ID, Cluster: c.name, Dir: h.Path(), Peers: h.peers(), Join: h.Join, Zone: h.Zone,
 		APIListen: h.API, ListenAPI: h.process.Listen, DialAPI: h.process.Dial,
-		Store: server.Plugin{Options: map[string]string{"segment": SegmentBytes}},
-		Seed:  c.options.Seed<<8 + uint64(h.ID), Clock: h.clock, Monitor: m, Log: c.logger(),
+		Seed: c.options.Seed<<8 + uint64(h.ID), Clock: h.clock, Monitor: m, Log: c.logger(),
 		DiskReserve: reserveBytes, CheckFiles: checkPeriod,
 	}
-	h.setTransports(&config)
+	h.setPlugins(&config)
 	config.Development.Memory = func() (limit, used int64) { return h.MemoryLimit.Load(), 0 }
 	if c.script != "" {
 		config.Machine.Options = map[string]string{"script": c.script}

@@ -356,7 +356,7 @@ func (s *Site) checkVolumes() {
 		}
 		for name, was := range h.held {
 			is := now[name]
-			s.Require(hasLog(name, was.Store) && is.Node == was.Node && is.Disk == was.Disk, ruleData,
+			s.Require(hasLog(name, is.Store) && is.Node == was.Node && is.Disk == was.Disk, ruleData,
 				"%s of %s has %+v or no log, and had %+v", name, h.name(), is, was)
 		}
 		h.held = map[string]nodedir.Identity{}
