@@ -17,60 +17,75 @@ func (s *site) swapStore(h *computer, store string) {
 	h.run("test -d %s/%s -a ! -e %[1]s/wal", h.data(), store).ok()
 }
 
+// storeJob gives two nodes other stores than the rest, one of them by migrate-store.
 func storeJob(s *site) {
-	for i, h := range s.hosts {
-		s.swapStore(h, []string{"pebble", "bbolt"}[i%2])
-	}
-	s.founder.restart()
+	s.swapStore(s.voter, "bbolt")
+	h := s.founder
+	h.stop()
+	h.flags = h.run("tidelock migrate-store --from wal:%s --to pebble:%[1]s", h.data()).
+		find(`^OK .*Start the node with (--store \w+)`)
+	h.start()
+	h.awaitProbe("readyz")
+	s.awaitHealth()
+	h.run("rm -r %s/wal", h.data()).ok()
+	h.restart()
 	s.awaitNoFinding()
 }
 
-// swapTransport takes the three steps from tcp to another transport.
-func (s *site) swapTransport(transport string) {
+// swap restarts each node once with other plugins, and waits for the gate in between.
+func (s *site) swap(store, transport string) {
 	s.t.Helper()
-	address := func(h *computer) string { return fmt.Sprintf("%s://%s:9101", transport, h.ip) }
-	s.desk.run("raft-client cluster address 1 %s", address(s.founder)).exits(exit.Failed, transport)
-	s.restartAll(func(h *computer) string {
-		return fmt.Sprintf("--transport tcp,%s --listen %s", transport, address(h))
-	})
 	for _, h := range s.hosts {
-		s.desk.run("raft-client cluster address %d %s", h.id, address(h)).ok()
-		s.awaitHealth()
-	}
-	wantAddresses := func() {
-		s.t.Helper()
-		s.awaitNoFinding()
-		members := s.desk.run("raft-client cluster members")
-		if strings.Count(members.ok(), transport+"://") != len(s.hosts) {
-			s.t.Fatalf("%v\nwant %s:// for every node", members, transport)
+		h.flags = fmt.Sprintf("--store %s --transport %s", store, transport)
+		h.restart()
+		for _, each := range s.hosts {
+			each.awaitProbe("safez")
 		}
 	}
-	wantAddresses()
-	s.restartAll(func(h *computer) string {
-		return fmt.Sprintf("--transport %s --listen %s", transport, address(h))
-	})
-	wantAddresses()
+	s.desk.await(fmt.Sprintf(`(?:.* %s +%s .*\n){%d}`, store, transport, len(s.hosts)),
+		"raft-client cluster status")
+	s.awaitNoFinding()
 }
 
-// transportJob returns a job that swaps the transport, and then adds a host.
-func transportJob(transport string) func(*site) {
-	return func(s *site) {
-		s.swapTransport(transport)
-		h := s.addHost()
-		h.flags = fmt.Sprintf("--transport %s --listen %[1]s://%s:9101", transport, h.ip)
-		h.start()
-		h.identify()
-		h.awaitProbe("readyz")
-	}
+// swapJob takes all six directions between the transports, and between the stores. A host that
+// runs another transport than the members joins meanwhile.
+func swapJob(s *site) {
+	s.swap("pebble", "grpc")
+	s.swap("bbolt", "http")
+	s.swap("wal", "tcp")
+	s.swap("bbolt", "http")
+	s.swap("pebble", "grpc")
+	h := s.addHost()
+	h.start()
+	h.identify()
+	h.awaitProbe("readyz")
+	s.swap("wal", "tcp")
 }
 
-// pigeonJob moves the cluster to a program with the transport of examples/pigeon.
+// pigeonJob moves the cluster to a program with the transport of examples/pigeon, which uses UDP.
+// It goes there and back by one restart each, and then by the three steps for other addresses.
 func pigeonJob(s *site) {
 	s.desk.run("pigeon plugins describe pigeon").is(`^transport pigeon\n`)
 	for _, h := range s.hosts {
 		h.program = "pigeon node"
 	}
-	s.swapTransport("pigeon")
+	s.restartAll(same(""))
+	s.swap("wal", "pigeon")
+	s.swap("wal", "tcp")
+	address := func(h *computer) string { return fmt.Sprintf("pigeon://%s:9101", h.ip) }
+	s.desk.run("raft-client cluster address %d %s", s.founder.id, address(s.founder)).
+		exits(exit.Failed, "pigeon")
+	s.restartAll(func(h *computer) string { return "--transport tcp,pigeon --listen " + address(h) })
+	for _, h := range s.hosts {
+		s.desk.run("raft-client cluster address %d %s", h.id, address(h)).ok()
+		s.awaitHealth()
+	}
+	s.restartAll(func(h *computer) string { return "--transport pigeon --listen " + address(h) })
+	s.awaitNoFinding()
+	members := s.desk.run("raft-client cluster members")
+	if strings.Count(members.ok(), "pigeon://") != len(s.hosts) {
+		s.t.Fatalf("%v\nwant pigeon:// for every node", members)
+	}
 	s.voter.writeBy("pigeon call add $n --on-machine shop")
 }
 

@@ -21,8 +21,7 @@ type job struct {
 // jobs has the longest first, because they run in parallel.
 var jobs = []job{
 	{name: "replace-all", guide: "nodes", run: replaceAllJob},
-	{name: "transport-grpc", guide: "plugins", run: transportJob("grpc")},
-	{name: "transport-http", guide: "plugins", run: transportJob("http")},
+	{name: "swap", guide: "plugins", run: swapJob},
 	{name: "transport-pigeon", guide: "plugins", run: pigeonJob, example: "pigeon"},
 	{name: "store-sqlite", guide: "plugins", run: sqliteJob, example: "sqlitestore"},
 	{name: "store", guide: "plugins", run: storeJob},
@@ -130,7 +129,7 @@ var commandJobs = map[string]coverage{
 	"client":                   aGroup,
 	"cluster":                  aGroup,
 	"cluster add":              {reason: "is for fixed ids; with discovery, nodes add themselves"},
-	"cluster address":          {job: "transport-grpc"},
+	"cluster address":          {job: "transport-pigeon"},
 	"cluster admit":            {reason: "needs a voter that has never started"},
 	"cluster demote":           {job: "zones"},
 	"cluster drain":            {job: "machines"},

@@ -35,8 +35,9 @@ func TestStoresAreSwappedUnderLoad(t *testing.T) {
 	c.agree(t, y)
 }
 
-// TestTransportIsSwappedUnderLoad changes the transport of a cluster from tcp to grpc with the
-// steps in docs/operate/plugins.md, while eight clients write. No write may fail or be lost.
+// TestTransportIsSwappedUnderLoad changes the transport of a cluster from tcp to grpc at other
+// ports, by the three steps of docs/operate/plugins.md, and back by one restart, while eight clients
+// write. No write may fail or be lost.
 func TestTransportIsSwappedUnderLoad(t *testing.T) {
 	c := programs.Cluster(t, 3, "--script", tallyScript(t))
 	c.Leader(t)
@@ -51,8 +52,8 @@ func TestTransportIsSwappedUnderLoad(t *testing.T) {
 	address := func(n *Node) Outcome {
 		return c.Client(t, "cluster", "address", fmt.Sprint(n.ID), grpc[n.ID], "--timeout", "30s")
 	}
-	address(c.Node(2)).Want(t, exit.Failed, "node 1 runs transport tcp, but the address needs "+
-		"grpc; start the node with --transport tcp,grpc first")
+	address(c.Node(2)).Want(t, exit.Failed, "node 2 runs transport tcp, but the address needs "+
+		"grpc; start the node with --transport grpc first")
 	for _, step := range []struct {
 		what string
 		do   func(n *Node)
@@ -69,6 +70,7 @@ func TestTransportIsSwappedUnderLoad(t *testing.T) {
 		{"each node is started with grpc", func(n *Node) {
 			c.roll(t, n, "--transport", "grpc", "--listen", grpc[n.ID])
 		}},
+		{"each node is started with tcp", func(n *Node) { c.roll(t, n, "--transport", "tcp") }},
 	} {
 		y.longest()
 		for _, n := range c.Nodes() {
@@ -86,7 +88,7 @@ func TestTransportIsSwappedUnderLoad(t *testing.T) {
 	if len(y.unknown) > 0 {
 		t.Errorf("%d writes have failed", len(y.unknown))
 	}
-	c.Client(t, "cluster", "members").Want(t, exit.OK, grpc[3])
+	c.Client(t, "cluster", "members").Want(t, exit.OK, "  "+strings.TrimPrefix(grpc[3], "grpc://"))
 	Eventually(t, "nothing to be wrong", func() bool {
 		return c.Client(t, "cluster", "why").Out == "3 voters, tolerates 1 failure\nnothing is wrong\n"
 	})
