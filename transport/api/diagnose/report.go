@@ -61,19 +61,19 @@ type Row struct {
 	Endpoint   string      `json:"endpoint,omitempty"`
 	Dial       string      `json:"dial,omitempty"` // as in Node
 	Zone       string      `json:"zone,omitempty"`
-	Store      string      `json:"store,omitempty"`     // plugin name
-	Transport  string      `json:"transport,omitempty"` // as in status
-	Role       string      `json:"role"`                // as in status; unreachable, stranger, waiting
-	Member     string      `json:"member,omitempty"`    // voter, learner, joining, outgoing
+	Role       string      `json:"role"`             // as in status; unreachable, stranger, waiting
+	Member     string      `json:"member,omitempty"` // voter, learner, joining, outgoing
 	Outgoing   bool        `json:"outgoing,omitempty"`
 	Drained    bool        `json:"drained,omitempty"` // it gets no replicas of named machines
 	Term       core.Term   `json:"term"`
 	Commit     core.Index  `json:"commit_index"`
 	Applied    core.Index  `json:"applied_index"`
 	LagEntries core.Index  `json:"lag_entries"`
-	LagMS      int64       `json:"lag_ms"`     // -1: unknown
-	ContactMS  int64       `json:"contact_ms"` // since it last heard from the leader; -1: unknown
-	Problems   []string    `json:"problems"`   // causes of the findings about the node
+	LagMS      int64       `json:"lag_ms"`              // -1: unknown
+	ContactMS  int64       `json:"contact_ms"`          // since it last heard from the leader; -1: unknown
+	Store      string      `json:"store,omitempty"`     // plugin name
+	Transport  string      `json:"transport,omitempty"` // as in status
+	Problems   []string    `json:"problems"`            // causes of the findings about the node
 	Error      string      `json:"error,omitempty"`
 }
 
