@@ -41,10 +41,6 @@ func (t tapped) Language() uint32 {
 	return max(languageAt(t.m.level), t.m.installed.Load().Language)
 }
 
-func (t tapped) Level() core.FeatureLevel { return t.m.level }
-
-func (t tapped) RecordCount() int { return t.m.state.RecordCount() }
-
 func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure) {
 	space, f := t.migrate(t.changeTo(s, t.m.state.Writer), e)
 	if f == nil {

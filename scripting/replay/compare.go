@@ -35,8 +35,6 @@ type Report struct {
 
 	// NewHeaders are those that only its routes list. The log lacks them, so no call has got any.
 	NewHeaders []string `json:"new_headers,omitempty"`
-	// OldForm is always empty.
-	OldForm map[string]core.Index `json:"old_form,omitempty"`
 
 	// Writes is what its new migrations would do to the rows after the last entry.
 	Writes reserved.Writes `json:"writes,omitempty"`

@@ -175,9 +175,6 @@ func (u *Undo) Progress() Plan {
 	return p
 }
 
-// HasReversedMigration is always false, since no undo takes back a push.
-func (u *Undo) HasReversedMigration() bool { return false }
-
 // HasRestored reports whether the undo has written a state.value.
 func (u *Undo) HasRestored(v Value) bool {
 	t := u.targets[journal.Row{Collection: v.Name, Key: script.Text(u.script.Single)}]

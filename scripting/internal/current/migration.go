@@ -93,7 +93,6 @@ func (st *State) RecordMigrated(version int) {
 	space.Set(at, state.IntegerKey(nil, int64(version)), value.AppendNumber(nil, float64(version)))
 	space.Commit()
 	st.Live = space.Live()
-	st.records++
 }
 
 // AcceptMigrated records that a version runs despite the rows of stored.MigratedName, and commits.
@@ -115,6 +114,3 @@ func (st *State) setAccepted(val []byte) {
 		st.Live = st.Space.Live()
 	}
 }
-
-// RecordCount returns the number of calls of RecordMigrated that have written, in this process.
-func (st *State) RecordCount() int { return st.records }

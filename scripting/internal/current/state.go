@@ -20,7 +20,6 @@ type State struct {
 	Effects *effects.Store
 	orders  [][]string // the result of Writer.Orders
 	hadRows bool       // after some entry; see NoteRows
-	records int        // see RecordCount
 
 	limit     SizeLimit
 	timerRoom int64 // see BeginDeferred

@@ -46,26 +46,6 @@ func (s *Script) EndPrefetch(v *state.View) { s.ahead.flush(v) }
 // Uses records that the current call uses a collection.
 func (s *Script) Uses(number int) { s.ahead.used |= 1 << number }
 
-// Migrate is Invoke for migrate or rollback. It notes the collections that they use.
-func (s *Script) Migrate(kind Kind, name string, c *Call) core.Result {
-	s.ahead.used = 0
-	r := s.Invoke(kind, name, c)
-	s.migrated.index, s.migrated.used = s.Entry.Index, s.ahead.used
-	return r
-}
-
-// HasMigrated reports whether migrate or rollback has run in an entry, and may have read or written
-// a collection. Only the first 64 collections are told apart.
-func (s *Script) HasMigrated(index core.Index, number int) bool {
-	return s.migrated.index == index && (number >= 64 || s.migrated.used&(1<<number) != 0)
-}
-
-// migrated is the last call of Script.Migrate.
-type migrated struct {
-	index core.Index
-	used  uint64 // the set of collections
-}
-
 // sample is Invoke, and adds the keys among the arguments to the guess for the function.
 func (s *Script) sample(kind Kind, c *Call) core.Result {
 	p, unread := &s.ahead, *c

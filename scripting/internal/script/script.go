@@ -102,8 +102,7 @@ type Script struct {
 
 	MigrationMark int // the position of the first write of migrate in the journal
 
-	Migration Usage // what migrate has used, if it has run
-	migrated  migrated
+	Migration Usage    // what migrate has used, if it has run
 	Fitting   []string // the checked maps whose rows its push has all checked
 	Doubt     string   // the outcome of the invariant at its push, unless it holds
 	IsFirst   bool     // its push replaces an unrelated script in a machine without data

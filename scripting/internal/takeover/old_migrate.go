@@ -153,7 +153,7 @@ func callWithVersion(
 	s.Reset()
 	name := map[script.Kind]string{script.Migrate: "migrate", script.Rollback: "rollback"}[kind]
 	argument := value.NewReader(value.AppendNumber(nil, float64(version)))
-	r := s.Migrate(kind, name, &script.Call{R: argument, Arguments: 1})
+	r := s.Invoke(kind, name, &script.Call{R: argument, Arguments: 1})
 	s.Release()
 	s.Effects = nil
 	if r.Failure != nil {

@@ -56,10 +56,6 @@ type Machine interface {
 	State() (*state.Space, *effects.Store)
 	// Language returns the version of the language in which a push would install a script.
 	Language() uint32
-	// Level returns the feature level of the group.
-	Level() core.FeatureLevel
-	// RecordCount rises with each entry that records that the data stays migrated.
-	RecordCount() int
 	// Migrate returns a copy of the rows as a push in an entry would leave them to the script s.
 	Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure)
 	// Preview returns what a push of the script s in an entry would write, and why it would be

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -268,10 +267,6 @@ func (r *replayed) notes() []string {
 		if applies {
 			notes = append(notes, note)
 		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(r.OldForm)) {
-		notes = append(notes, fmt.Sprintf("warning: the new script still writes rows that convert.%s "+
-			"would change, as in entry %d. They would not be converted.", name, r.OldForm[name]))
 	}
 	add(r.Refusal != "", "warning: a push would be refused: "+r.Refusal)
 	add(len(r.NewHeaders) > 0,
