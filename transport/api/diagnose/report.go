@@ -70,7 +70,7 @@ type Row struct {
 	Applied    core.Index  `json:"applied_index"`
 	LagEntries core.Index  `json:"lag_entries"`
 	LagMS      int64       `json:"lag_ms"`              // -1: unknown
-	ContactMS  int64       `json:"contact_ms"`          // since it last heard from the leader; -1: unknown
+	ContactMS  int64       `json:"contact_ms"`          // since it heard from the leader; -1: unknown
 	Store      string      `json:"store,omitempty"`     // plugin name
 	Transport  string      `json:"transport,omitempty"` // as in status
 	Problems   []string    `json:"problems"`            // causes of the findings about the node

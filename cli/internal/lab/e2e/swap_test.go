@@ -36,8 +36,8 @@ func TestStoresAreSwappedUnderLoad(t *testing.T) {
 }
 
 // TestTransportIsSwappedUnderLoad changes the transport of a cluster from tcp to grpc at other
-// ports, by the three steps of docs/operate/plugins.md, and back by one restart, while eight clients
-// write. No write may fail or be lost.
+// ports, by the three steps of docs/operate/plugins.md, and back by one restart, while eight
+// clients write. No write may fail or be lost.
 func TestTransportIsSwappedUnderLoad(t *testing.T) {
 	c := programs.Cluster(t, 3, "--script", tallyScript(t))
 	c.Leader(t)
