@@ -34,9 +34,10 @@ func keptScripts(machine string, running *deploy.Running) (all []keptScript) {
 	return all
 }
 
-// borrow returns the target for a machine whose own scripts lack it, or why there is none.
-func (b *rollingBack) borrow(ctx context.Context, c *change, own []keptScript) (*keptScript, error) {
-	oldest := own[len(own)-1]
+// borrow returns the target for a machine whose scripts end before it, or why there is none.
+func (b *rollingBack) borrow(
+	ctx context.Context, c *change, oldest keptScript,
+) (*keptScript, error) {
 	none := func(advice string) error {
 		message := "the machine has kept no script for" + b.flags
 		if b.flags == "" {

@@ -39,16 +39,16 @@ func successorOf(hash string) (scripting.Source, bool) {
 // checkSuccession returns an error if the running script has the name of the built-in machine that
 // replaces it, and is no earlier version of it. It would lose its functions.
 func (c *change) checkSuccession(ctx context.Context, running *deploy.Running) error {
-	var hash string
-	if running == nil { // a user who may push, but not read the script, learns it from a trial
+	if running == nil { // a user who may push, but not read the script, learns its hash from a trial
 		page, err := c.tryPage(ctx, "")
-		if hash = page.Replaces; err != nil {
+		if err != nil {
 			return c.refused(ctx, err)
 		}
-	} else if hash = running.Hash; running.Name+".lua" != c.next.Name {
+		running = &deploy.Running{Kept: deploy.Kept{Hash: page.Replaces}}
+	} else if running.Name+".lua" != c.next.Name {
 		return nil // the cluster judges one of another name
 	}
-	if _, isEarlier := successorOf(hash); isEarlier {
+	if _, isEarlier := successorOf(running.Hash); isEarlier {
 		return nil
 	}
 	return refuse("the running script is not an earlier version of the built-in %s; if it has that "+

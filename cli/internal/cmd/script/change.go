@@ -82,7 +82,8 @@ func (c *change) examine(ctx context.Context, isPlan bool) error {
 	}
 	for _, step := range steps {
 		err := step(ctx)
-		if c.meter.Clear(); err != nil {
+		c.meter.Clear()
+		if err != nil {
 			return err
 		}
 	}
@@ -105,7 +106,8 @@ func (c *change) tryRows(ctx context.Context) error {
 		c.next.Replaces, err = parseHash(page.Replaces)
 	}
 	for c.trial = (deploy.Trial{}); err == nil; page, err = c.tryPage(ctx, page.Next) {
-		if c.trial = addPage(c.trial, page); page.All > 0 {
+		c.trial = addPage(c.trial, page)
+		if page.All > 0 {
 			c.meter.Step("checking rows", page.All, progress.Rows)
 			c.meter.Set(c.trial.Read)
 		} else {

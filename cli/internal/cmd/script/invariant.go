@@ -33,9 +33,11 @@ func (c *change) guardInvariant(ctx context.Context) error {
 		return nil
 	}
 	checked, err := queryPatiently[deploy.Verdict](ctx, c, c.next.Invariant)
-	switch c.onCopy = checked.Outcome; {
+	c.onCopy = checked.Outcome
+	switch {
 	case checked.Verdict == reserved.InvariantUnchecked:
-		if c.onCopy = notChecked + checked.Why; c.trial.Rows > 0 { // the entry sees none of these rows
+		c.onCopy = notChecked + checked.Why
+		if c.trial.Rows > 0 { // the entry sees none of these rows
 			c.warn("convert may break the invariant unnoticed, as the invariant cannot be checked " +
 				"first: " + checked.Why)
 		}

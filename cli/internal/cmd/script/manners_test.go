@@ -86,21 +86,6 @@ func deployCases() []deployCase {
 		{name: "forced on a template", prepare: asTemplate, command: "push FILE --force", source: other,
 			want: effect{exit.OK, 2, ""}},
 
-		{name: "migrate fails", command: push,
-			source: app(2, oneWay(`migrate = function() fail("no") end`)), want: effect{exit.Refused, 1, "no"},
-		},
-		{name: "migrate breaks the invariant", prepare: withRow, command: push,
-			source: app(2, adds+`invariant = function() return rows:len() < 2 end`),
-			want:   effect{exit.Failed, 1, "the invariant fails after"}},
-		{name: "migration loses a row", prepare: withRow, command: "push FILE --skip-checks",
-			source: app(2, oneWay(`migrate = function() rows:delete("a") end`)),
-			want:   effect{exit.Failed, 1, "discards"}},
-		{name: "old fields", command: push, source: app(5, "migrate = function() end"),
-			want: effect{exit.Failed, 1, "Version 1 runs. Delete the work"}},
-		{name: "strict", command: "push FILE --strict", source: app(2, misspelled),
-			want: effect{exit.Refused, 1, "--strict refuses a script with a warning: next.lua"}},
-		{name: "strict without a warning", prepare: withRow, command: "push FILE --strict",
-			source: app(2, adds), want: effect{exit.OK, 2, "migrations to apply: m"}},
 		{name: "invariant fails already", command: push, source: doubted,
 			want:    effect{exit.OK, 2, "warning: the invariant fails"},
 			pattern: &effect{exit.Refused, 1, "--skip-checks"}},
@@ -133,8 +118,28 @@ func deployCases() []deployCase {
 	}
 }
 
+func migrationCases() []deployCase {
+	const push = "push FILE"
+	return []deployCase{
+		{name: "migrate fails", command: push, source: app(2, failing),
+			want: effect{exit.Refused, 1, "no"}},
+		{name: "migrate breaks the invariant", prepare: withRow, command: push,
+			source: app(2, adds+`invariant = function() return rows:len() < 2 end`),
+			want:   effect{exit.Failed, 1, "the invariant fails after"}},
+		{name: "migration loses a row", prepare: withRow, command: "push FILE --skip-checks",
+			source: app(2, oneWay(`migrate = function() rows:delete("a") end`)),
+			want:   effect{exit.Failed, 1, "discards"}},
+		{name: "old fields", command: push, source: app(5, "migrate = function() end"),
+			want: effect{exit.Failed, 1, "Version 1 runs. Delete the work"}},
+		{name: "strict", command: "push FILE --strict", source: app(2, misspelled),
+			want: effect{exit.Refused, 1, "--strict refuses a script with a warning: next.lua"}},
+		{name: "strict without a warning", prepare: withRow, command: "push FILE --strict",
+			source: app(2, adds), want: effect{exit.OK, 2, "migrations to apply: m"}},
+	}
+}
+
 func TestDeployByNameAndByPattern(t *testing.T) {
-	for _, c := range deployCases() {
+	for _, c := range append(deployCases(), migrationCases()...) {
 		for target, want := range map[string]*effect{"t-1": &c.want, "t-*": cmp.Or(c.pattern, &c.want)} {
 			t.Run(c.name+"/"+target, func(t *testing.T) { c.run(t, target, *want) })
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/deploy"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // pollEvery is the time between two questions about builds or conversions.
@@ -92,10 +93,13 @@ func (c *change) awaitConversions(ctx context.Context, code, state string) error
 	status, err := query[deploy.Progress](ctx, c.session, scripting.EncodeProgress)
 	for ; err == nil && len(status.Conversions) > 0; status, err = c.poll(ctx) {
 		for _, one := range status.Conversions {
+			step := "overwrite or delete that row"
+			if one.Failure == reserved.ShownLackOfMemory {
+				step = "give the nodes more capacity"
+			}
 			if one.Failure != "" {
 				return &core.Failure{Code: code, Message: fmt.Sprintf("%s, and the conversion of %s has "+
-					"stopped at the row %s: %s\n  overwrite or delete that row", state, one.Collection, one.Key,
-					one.Failure)}
+					"stopped at the row %s: %s\n  %s", state, one.Collection, one.Key, one.Failure, step)}
 			}
 		}
 		c.show("converting "+status.Conversions[0].Collection, status.Conversions[0].Work)

@@ -124,7 +124,7 @@ func TestReplayHasAnExitCodeForADeployJob(t *testing.T) {
 
 		{whole, "} }", "}", "--replay 1h", exit.Refused, `"error":"refused"`},
 		{whole, `"till"`, `"other"`, "--replay 1h", exit.Refused, "where the replay begins"},
-		{whole, "version = 1", "version = 2, " + oneWay(`migrate = function() error("no") end`) + " x = nil",
+		{whole, "version = 1", "version = 2, " + failing + " x = nil",
 			"--replay 1h", exit.Refused, "where the replay begins"},
 
 		{whole, "", "", "--replay soon", exit.Usage, "--replay: want a time"},

@@ -66,7 +66,8 @@ func TestPushPrintsItsEffectsFirst(t *testing.T) {
 			plan := f.must(f.on(target, "push", file, "--plan"))
 			wantText(t, plan, "migrations to apply: m\n", 1)
 			wantText(t, plan, "the push cannot be rolled back", 1)
-			f.must(f.Run(t.Context(), f.beforePush(&printed), "script", "push", file, "--on-machine", target))
+			f.must(f.Run(t.Context(), f.beforePush(&printed), "script", "push", file,
+				"--on-machine="+target))
 			wantText(t, printed, "migrations to apply: m\nthe push will write "+want, 1)
 		})
 	}
@@ -90,7 +91,8 @@ func TestPushWithoutANewMigrationPrintsNothingMore(t *testing.T) {
 	f := newPhoneBooks(t)
 	f.must(f.on("t-1", "push", script(t, typedApp(2, "table", renames))))
 	got := f.on("t-1", "push", script(t, typedApp(3, "table", renames)), "--strict")
-	if f.must(got); got.Err != "" {
+	f.must(got)
+	if got.Err != "" {
 		t.Errorf("got %q on standard error, want nothing", got.Err)
 	}
 }

@@ -139,7 +139,7 @@ func (b *rollingBack) findTarget(
 	ctx context.Context, c *change, own []keptScript,
 ) (target *keptScript, err error) {
 	if target = b.targetIn(own[1:]); target == nil {
-		if target, err = b.borrow(ctx, c, own); err != nil {
+		if target, err = b.borrow(ctx, c, own[len(own)-1]); err != nil {
 			return nil, err
 		}
 	}

@@ -111,7 +111,7 @@ func rolloutFlags() []cli.Flag {
 func skipChecksFlag() cli.Flag {
 	return &cli.BoolFlag{
 		Name: "skip-checks", DisableDefaultText: true,
-		Usage: "only warn if a check of health or of the invariant fails; migrations are still checked",
+		Usage: "only warn of bad health or a failed invariant; the rules of migrations still hold",
 	}
 }
 

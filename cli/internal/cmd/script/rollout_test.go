@@ -39,6 +39,8 @@ const (
 	// scales has a migration that multiplies all rows by 100.
 	scales = `migrations = { { name = "cents", convert = { rows = function(n) return n * 100 end },
 		revert = { rows = function(n) return n / 100 end } } },`
+	failing = `migrations = { { name = "m", migrate = function() fail("no") end,
+		rollback = false } },`
 	misspelled = `internal = { f = function() return undefined_name end },`
 )
 

@@ -71,7 +71,10 @@ func script(t *testing.T, text string) string {
 }
 
 // The calls of a plan and of a rollback.
-const planCalls, rollbackCalls = "@script @trial @push(plan)", "@script @script @trial @push(plan) @push"
+const (
+	planCalls     = "@script @trial @push(plan)"
+	rollbackCalls = "@script " + planCalls + " @push"
+)
 
 func TestScriptCommands(t *testing.T) {
 	good, bad := script(t, plainKV), script(t, "return {\n")

@@ -95,9 +95,10 @@ func (s session) printSource(ctx context.Context, o ShowOptions, running *deploy
 				"kept version %d; without --source, this command lists the versions", o.version)}
 		}
 		src, err := s.sourceOf(ctx, &all[at])
-		if text = string(src.Text); err != nil {
+		if err != nil {
 			return err
 		}
+		text = string(src.Text)
 	}
 	_, err := io.WriteString(o.Out, program.Data(o.Out, text))
 	return err

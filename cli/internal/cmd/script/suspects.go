@@ -99,9 +99,10 @@ func (s session) eachRowOf(ctx context.Context, name string, f rowFunc) error {
 		for i := 0; err == nil && i < len(page.Rows); i++ {
 			err = f(name, page.Rows[i][0], page.Rows[i][1], owners[i])
 		}
-		if cursor = page.Next; err != nil {
+		if err != nil {
 			return err
 		}
+		cursor = page.Next
 	}
 	return nil
 }
