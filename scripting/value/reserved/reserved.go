@@ -177,8 +177,8 @@ const (
 )
 
 // Accept is the command @accept(hash of the running script), from core.LevelLeftMigrations on. A
-// client sends it after a push that has gone on despite NoteMigrated. Losses then omits that note,
-// until the push is rolled back, or another rollback leaves the data migrated.
+// client of 0.9 has sent it after a push that went on although a rollback had left the data
+// migrated. It stays for the replay of such entries.
 const Accept = "@accept"
 
 // Seed is the command @seed(seed), from version 8 of the language on; see scripting.EncodeSeed.

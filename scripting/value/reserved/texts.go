@@ -181,23 +181,11 @@ func WaitsForMemory(failure string) bool { return failure == StoredLackOfMemory 
 const (
 	// NoteFirstScript begins the warning that a script replaces that of a machine without rows.
 	NoteFirstScript = "the machine has stored no row"
-	// NoteOldExport begins a note about earlier clients, which only nodes of version 0.9 send.
-	NoteOldExport = "raft-client export of"
-	// NoteMigrated is in the note that a migrate would run on data that is migrated already.
-	NoteMigrated = "was rolled back, and the data has stayed migrated"
 	// NoteListTimers ends the warning that timers will be held.
 	NoteListTimers = "raft-client timers list"
 	// NoteListCalls ends the warning that outside calls will be held.
 	NoteListCalls = "raft-client calls list"
 )
-
-// IsHarmless reports whether a sentence of Losses is about something other than harm to the data.
-func IsHarmless(note string) bool {
-	return strings.HasPrefix(note, NoteFirstScript) || strings.HasPrefix(note, NoteOldExport)
-}
-
-// RepeatsMigration reports whether a text has the sentence of Losses with NoteMigrated.
-func RepeatsMigration(text string) bool { return strings.Contains(text, NoteMigrated) }
 
 // EndsWithCommand reports whether a sentence of Losses ends with a command for the machine.
 func EndsWithCommand(note string) bool {

@@ -75,10 +75,10 @@ func (c *change) apply(ctx context.Context) (installed deploy.Installed, err err
 // examine does all that precedes the entry. A second call only tries the rows again, and builds the
 // indexes.
 func (c *change) examine(ctx context.Context, isPlan bool) error {
+	build := func(ctx context.Context) error { return c.build(ctx, isPlan) }
 	steps := []func(context.Context) error{
-		c.tryRows, c.checkServices, c.checkRowsEarly, c.guardInvariant,
-		func(ctx context.Context) error { return c.build(ctx, isPlan) },
-		c.tryEntry, c.checkRowsLate, c.warnOfLosses,
+		c.tryRows, c.checkServices, c.checkRows, c.guardInvariant, build, c.tryEntry, c.checkRows,
+		c.warnOfLosses,
 	}
 	for _, step := range steps {
 		err := step(ctx)
@@ -136,7 +136,7 @@ func addPage(earlier, page deploy.Trial) deploy.Trial {
 // tryEntry sets the report, if the change has a plan that anybody needs.
 func (c *change) tryEntry(ctx context.Context) (err error) {
 	r := c.rollout
-	isNeeded := r.isPlan || r.plansFirst || c.needsPlan || c.trial.Migrates
+	isNeeded := r.isPlan || r.fleet != nil || c.needsPlan || c.trial.Migrates
 	hasPlan := c.next.Text != nil && (c.next.Language >= stepsLanguage || c.next.IsRollback)
 	if c.isExamined || !isNeeded || !hasPlan && !r.isPlan {
 		return nil
@@ -145,7 +145,11 @@ func (c *change) tryEntry(ctx context.Context) (err error) {
 		return err
 	}
 	c.report.Writes.Add(c.trial.Writes...)
-	return c.judgePlannedInvariant()
+	c.report.Invariant = c.settled(c.report.Invariant)
+	if err := c.judgeInvariant(c.report.Invariant); err != nil {
+		return refuse("%v; correct the rows, or add --skip-checks", err)
+	}
+	return nil
 }
 
 // askPlan repeats a plan whose answer is lost, because a client without a session does not.

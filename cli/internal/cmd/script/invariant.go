@@ -52,16 +52,6 @@ func (c *change) guardInvariant(ctx context.Context) error {
 	return err
 }
 
-// judgePlannedInvariant warns of the invariant of the plan or, with a pattern, refuses a push after
-// which it fails for any reason.
-func (c *change) judgePlannedInvariant() error {
-	c.report.Invariant = c.settled(c.report.Invariant)
-	if err := c.judgeInvariant(c.report.Invariant); err != nil {
-		return refuse("%v; correct the rows, or add --skip-checks", err)
-	}
-	return nil
-}
-
 // settled replaces an outcome that has exceeded the limits of a call by that on the copy.
 func (c *change) settled(outcome string) string {
 	if strings.HasPrefix(outcome, notChecked) {
@@ -79,7 +69,7 @@ func (c *change) isDoubt(outcome string) bool {
 
 // judgeInvariant returns an error if an outcome stops the rollout, and otherwise warns of a doubt.
 func (c *change) judgeInvariant(outcome string) error {
-	if r := c.rollout; strings.HasPrefix(outcome, fails) && r.needsInvariant && !r.onlyWarns() {
+	if r := c.rollout; strings.HasPrefix(outcome, fails) && r.fleet != nil && !r.onlyWarns() {
 		return errors.New("the invariant " + outcome)
 	} else if c.isDoubt(outcome) {
 		c.note("the invariant " + outcome)

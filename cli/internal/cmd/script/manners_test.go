@@ -23,7 +23,7 @@ type deployCase struct {
 	command string          // after "script"; FILE stands for source
 	source  string
 	want    effect
-	pattern *effect // if it differs from want; each such difference is a field of manner
+	pattern *effect // if it differs from want; the comment of rollout lists such differences
 }
 
 // effect is what a deployCase leads to.

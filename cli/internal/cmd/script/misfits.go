@@ -25,26 +25,16 @@ func addMisfits(all, page []deploy.Misfits) []deploy.Misfits {
 	return all
 }
 
-// checkRowsEarly is checkRows for an entry that corrects no row. A refusal spares the builds.
-func (c *change) checkRowsEarly(context.Context) error {
-	if c.trial.Migrates {
-		return nil
-	}
-	return c.checkRows("")
-}
-
-// checkRowsLate is checkRows for an entry that may correct rows. The trial has read them before
-// that, so the plan decides about the maps that are small enough for it.
-func (c *change) checkRowsLate(context.Context) error {
-	if !c.trial.Migrates {
-		return nil
-	}
-	return c.checkRows("before the migrations, ")
-}
-
 // checkRows refuses the change if rows of a checked map lack their type, and warns of other such
-// rows.
-func (c *change) checkRows(when string) error {
+// rows. The trial has read them before the migrations, so if any run, the plan decides about the
+// maps that are small enough for it.
+func (c *change) checkRows(context.Context) error {
+	when := ""
+	if c.trial.Migrates && c.report.Hash == "" { // it is called again after the plan
+		return nil
+	} else if c.trial.Migrates {
+		when = "before the migrations, "
+	}
 	var problems []string
 	for _, m := range c.trial.Misfits {
 		text := fmt.Sprintf("%srows of '%s' that do not fit their type: %d; %s", when, m.Collection,

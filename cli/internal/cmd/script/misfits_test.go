@@ -37,7 +37,7 @@ func TestPushJudgesTheMisfitsOfAllPages(t *testing.T) {
 				defer func() { pages = pages[1:] }()
 				return pages[0], nil
 			case "@push(plan)":
-				return map[string]any{"checked": c.mended}, nil
+				return map[string]any{"hash": hash1, "checked": c.mended}, nil
 			}
 			return others(call)
 		}

@@ -38,9 +38,7 @@ func checkCommand(env connect.Env) *cli.Command {
 			"  tidelock script check shop.lua --on-machine 'tenant-*'",
 		Flags: append(connect.MachineFlags(), forceFlag(), fleet.ParallelFlag(), skipChecksFlag(),
 			fleet.ExceptFlag()),
-		Action: connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-			return push(c, common, true)
-		}),
+		Action: connect.Action(env, 1, 1, push),
 	}
 }
 
@@ -85,15 +83,13 @@ func pushCommand(env connect.Env) *cli.Command {
 			if c.IsSet("from") {
 				return exit.Usagef("--from needs --replay")
 			}
-			return connect.Action(env, 1, 1, func(c *cli.Context, common connect.Options) error {
-				return push(c, common, c.Bool("plan"))
-			})(c)
+			return connect.Action(env, 1, 1, push)(c)
 		},
 	}
 }
 
-// push installs the new version through the log or, with isPlan, tries it.
-func push(c *cli.Context, o connect.Options, isPlan bool) error {
+// push installs the new version through the log, or only plans that.
+func push(c *cli.Context, o connect.Options) error {
 	r, err := parseRollout(c, o)
 	if err != nil {
 		return err
@@ -109,15 +105,14 @@ func push(c *cli.Context, o connect.Options, isPlan bool) error {
 		return exit.Mark(err, exit.ErrUsage)
 	}
 	p.isBuiltIn, r.command = isBuiltIn(file, p.src), "tidelock script push "+quote.Path(file)
-	r.isPlan, p.isStrict, r.waits = isPlan, c.Bool("strict"), c.Bool("wait")
+	r.isPlan = r.isPlan || c.Command.Name == "check"
+	p.isStrict, r.waits = c.Bool("strict"), c.Bool("wait")
 	return p.run(c.Context, o, r)
 }
 
 // Push does what script push does, for a script that is already read. It reports its errors.
 func Push(ctx context.Context, o PushOptions, src scripting.Source) error {
-	r := &rollout{
-		manner: mannerOf(o.Options), parallel: fleet.DefaultParallel, observe: defaultObserve,
-	}
+	r := &rollout{parallel: fleet.DefaultParallel, observe: defaultObserve}
 	return (&pushing{src: src, language: o.Language}).run(ctx, o.Options, r)
 }
 
@@ -143,7 +138,7 @@ func (p *pushing) run(ctx context.Context, o connect.Options, r *rollout) error 
 		p.language = o.ScriptLanguage(ctx)
 	}
 	p.src = scripting.BuiltInFor(p.src, p.language)
-	p.hash, p.isRepeatable = hashOf(p.src), r.isRepeatable || p.isBuiltIn && !p.forces
+	p.hash, p.isRepeatable = hashOf(p.src), o.Pattern != "" || p.isBuiltIn && !p.forces
 	return r.run(ctx, o, func() (_ operation, err error) {
 		if p.assume != "" && p.language < ledgerLanguage {
 			return nil, needsLedger("a push takes no --assume")
@@ -201,8 +196,7 @@ func (p *pushing) choose(ctx context.Context, c *change, running *deploy.Running
 	c.sourceWarnings, c.needsPlan = p.warnings, p.declared.Name == "" || p.declared.Migrations != nil
 	if p.forces {
 		return nil
-	}
-	if p.isBuiltIn {
+	} else if p.isBuiltIn {
 		if err := c.checkSuccession(ctx, running); err != nil {
 			return err
 		}
@@ -218,7 +212,7 @@ func (p *pushing) checkReplacement(ctx context.Context, c *change, running *depl
 		return nil
 	}
 	what := "the machine"
-	if !c.rollout.keepsNames {
+	if c.rollout.fleet == nil {
 		d, err := c.rollout.directory()
 		switch {
 		case err != nil && running == nil: // nothing suggests another name

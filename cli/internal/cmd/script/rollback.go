@@ -58,7 +58,7 @@ func rollback(c *cli.Context, o connect.Options) error {
 	if err != nil {
 		return err
 	}
-	r.isRollback, r.needsScript, r.isOfOne = true, true, c.IsSet("to")
+	r.isRollback, r.isOfOne = true, c.IsSet("to")
 	r.command = "tidelock script rollback" + b.flags
 	quiet := o
 	quiet.Err = io.Discard

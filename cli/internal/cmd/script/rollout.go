@@ -31,8 +31,8 @@ type operation interface {
 	isDone(deploy.Kept) bool
 	// nothingToDo says why, for a machine that is named.
 	nothingToDo(deploy.Kept) string
-	// choose sets c.next, or returns why the machine must not get the change. running may be nil; see
-	// manner.needsScript.
+	// choose sets c.next, or returns why the machine must not get the change. running is nil if the
+	// user pushes by name, and may not read the script.
 	choose(ctx context.Context, c *change, running *deploy.Running) error
 }
 
@@ -40,25 +40,6 @@ type operation interface {
 type undoable interface {
 	// undo returns the flag and the value by which that rollback goes back to a script.
 	undo(deploy.Kept) (flag string, value int)
-}
-
-// manner is what differs between a change by name and one by pattern, apart from the form of the
-// output. Programs depend on these rights and exit codes. The zero value is the manner by name.
-type manner struct {
-	plansFirst     bool // the plans of all machines precede the first change
-	needsScript    bool // a user who may not read the script is refused; otherwise running is nil
-	needsInvariant bool // an invariant that fails for any reason is an error, and not a warning
-	isRepeatable   bool // a machine that has the change is unchanged; otherwise it may refuse
-	keepsNames     bool // every machine keeps the name of its script; otherwise only a template
-}
-
-func mannerOf(o connect.Options) manner {
-	if o.Pattern == "" {
-		return manner{}
-	}
-	return manner{
-		plansFirst: true, needsScript: true, needsInvariant: true, isRepeatable: true, keepsNames: true,
-	}
 }
 
 // rollout is the driver of every push, upgrade and rollback. It calls examine for each machine, and
@@ -72,9 +53,12 @@ func mannerOf(o connect.Options) manner {
 //
 // A node compares a new machine with its template after the creation is in the directory. So a
 // listing after step 3 has every machine that was created with the old script of these templates.
+//
+// Programs depend on the rights and exit codes that differ with a pattern. The user must be allowed
+// to read the scripts, a machine that has the change is no error, no machine changes the name of
+// its script, and an invariant that fails for any reason refuses a push.
 type rollout struct {
 	operation
-	manner
 	watch
 	fleet     *fleet.Fleet                         // nil for a machine that is named
 	directory func() (*directory.Directory, error) // of the cluster; the user may lack the right
@@ -119,8 +103,7 @@ func skipChecksFlag() cli.Flag {
 func parseRollout(c *cli.Context, o connect.Options) (r *rollout, err error) {
 	r = &rollout{
 		observe: c.Duration("observe"), skipsChecks: c.Bool("skip-checks"),
-		flags: connect.HintSuffix(c, o), manner: mannerOf(o),
-		isPlan: c.Bool("plan"), waitLimit: o.WaitLimit(c),
+		flags: connect.HintSuffix(c, o), isPlan: c.Bool("plan"), waitLimit: o.WaitLimit(c),
 	}
 	if r.parallel, err = fleet.Parallel(c, o, fleet.DefaultParallel); err != nil {
 		return nil, err
@@ -139,11 +122,9 @@ func (r *rollout) run(
 	ctx context.Context, o connect.Options, begin func() (operation, error),
 ) error {
 	r.origins, r.changes = map[*fleet.Machine]origin{}, map[*fleet.Machine]*change{}
-	r.nodes = fleet.Once(func() ([]diagnose.Node, error) {
-		all := o
-		all.Target = ""
-		return all.AskAll(ctx)
-	})
+	all := o
+	all.Target = ""
+	r.nodes = fleet.Once(func() ([]diagnose.Node, error) { return all.AskAll(ctx) })
 	if o.Pattern == "" {
 		return r.runByName(ctx, o, begin)
 	}
@@ -225,16 +206,17 @@ func (r *rollout) examine(ctx context.Context, c *change) (*deploy.Running, erro
 			return running, nil
 		}
 		c.next.Replaces, err = parseHash(running.Hash)
-	} else if !r.needsScript && (isAnswer || core.IsDenied(err)) {
+	} else if _, isPush := r.operation.(*pushing); isPush && r.fleet == nil &&
+		(isAnswer || core.IsDenied(err)) {
 		err = nil
 	}
 	if err == nil {
 		err = r.choose(ctx, c, running)
 	}
-	if err != nil || !r.isPlan && !r.plansFirst {
+	if err != nil || !r.isPlan && r.fleet == nil {
 		return running, err
 	}
-	c.keepsBuilds = r.isRepeatable && len(running.Builds) > 0 &&
+	c.keepsBuilds = r.fleet != nil && len(running.Builds) > 0 &&
 		running.Builds[0].Target == hashOf(c.next.Source)
 	if err = c.plan(ctx); err == nil && r.isPlan {
 		c.machine.State = fleet.OK
@@ -373,10 +355,9 @@ func (r *rollout) applyOne(ctx context.Context, m *fleet.Machine, o connect.Opti
 	return withExitCode(inSession(o, func(s session) error {
 		c := r.changes[m]
 		c.session, c.options, c.meter = s, o, progress.New(o.Err)
-		switch _, err := r.install(ctx, c); {
-		case m.State == fleet.Pending:
+		if _, err := r.install(ctx, c); m.State == fleet.Pending {
 			return r.unlessDone(ctx, c, err)
-		case err != nil:
+		} else if err != nil {
 			return err
 		}
 		return unhealthy(ctx, m, c.finish(ctx, c.trial.Rows > 0))

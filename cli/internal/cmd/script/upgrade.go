@@ -26,7 +26,6 @@ func upgradeCommand(env connect.Env) *cli.Command {
 			if err != nil {
 				return err
 			}
-			r.needsScript = true
 			u := &upgrading{language: common.ScriptLanguage(c.Context)}
 			return r.run(c.Context, common, func() (operation, error) { return u, nil })
 		}),

@@ -51,13 +51,6 @@ func (f *Fleet) Add(t *testing.T, name, like, source string, state directory.Sta
 	})
 }
 
-// MarkRestored records that the newest machine has come from a backup that ends at an index.
-func (f *Fleet) MarkRestored(last core.Index) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.groups[len(f.groups)-1].History.From = last
-}
-
 // AddIn adds a machine that is ready, and whose script runs in a version of the language.
 func (f *Fleet) AddIn(t *testing.T, name, source string, language uint32) {
 	f.Add(t, name, "", source, directory.Ready)

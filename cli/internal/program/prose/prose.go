@@ -43,9 +43,6 @@ func Of(err error, c Context) string {
 // describe returns what has happened, and the next step or "". What the callers of a client have
 // added to its error stays.
 func describe(err error, c Context) (what, step string) {
-	if r, ok := errors.AsType[*refusal](err); ok {
-		return retell(err.Error(), r, r.reason) + "\n  - " + strings.Join(r.steps, "\n  - "), ""
-	}
 	if r, ok := errors.AsType[*reworded](err); ok {
 		return retell(err.Error(), r, r.what), r.step
 	}
@@ -124,22 +121,6 @@ var outcomeSteps = map[string]string{
 	"quarantined": askWhy,
 	"no_machine":  "Run tidelock machine list to list the machines.",
 }
-
-// Refusal returns a *core.Failure whose message is a reason and the steps that a user can take. A
-// person gets each step on a line of its own.
-func Refusal(code, reason string, steps ...string) error {
-	message := reason + "; " + strings.Join(steps, "; ")
-	return &refusal{&core.Failure{Code: code, Message: message}, reason, steps}
-}
-
-// refusal is the result of Refusal.
-type refusal struct {
-	error
-	reason string
-	steps  []string
-}
-
-func (r *refusal) Unwrap() error { return r.error }
 
 // Reword returns err, for which a person gets other words, because the command knows more.
 func Reword(err error, what, step string) error { return &reworded{err, what, step} }

@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
@@ -63,8 +62,6 @@ func TestErrorsBecomeSentences(t *testing.T) {
 			Message: "machine raft-client is full: raft-client machine set raft-client"},
 		"there is no admin; tidelock user add NAME adds one (no_admin)": &core.Failure{
 			Code: "no_admin", Message: "there is no admin; raft-client user add NAME adds one"},
-		"no\n  - this\n  - or that": Refusal("refused", "no", "this", "or that"),
-		"shop: no\n  - this":        fmt.Errorf("shop: %w", Refusal("refused", "no", "this")),
 	} {
 		if got := Of(err, Context{Endpoints: []string{"db:8101"}}); got != "error: "+want+"\n" {
 			t.Errorf("got %q, want %q", got, want)
@@ -137,12 +134,5 @@ func TestNameThatIsAlsoThatOfAPackageStays(t *testing.T) {
 	err := fmt.Errorf("%s: %w", "api", core.ErrTooLarge) // a machine or a file
 	if got, want := Of(err, Context{}), "error: api: too large\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestRefusalIsOneLineForAProgram(t *testing.T) {
-	got := exit.BodyOf(Refusal("refused", "no", "this", "or that"))
-	if want := (exit.Body{Error: "refused", Message: "no; this; or that"}); got != want {
-		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
