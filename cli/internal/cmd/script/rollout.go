@@ -73,7 +73,7 @@ type rollout struct {
 	isOfOne     bool          // the machines to change must run scripts of one name
 	waits       bool          // for conversions after the change
 	waitLimit   time.Duration // of each wait for conversions; zero: none
-	command     string        // the command line for one machine, without flags; empty: see warnOfTemplates
+	command     string        // for one machine, without flags; empty: see warnOfTemplates
 	flags       string        // by which advised commands reach the cluster
 
 	mu      sync.Mutex // guards the maps while machines are examined
