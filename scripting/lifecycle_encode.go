@@ -2,9 +2,7 @@ package scripting
 
 import (
 	"crypto/sha256"
-	"slices"
 
-	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/installed"
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -49,12 +47,6 @@ func EncodePushIn(src Source, from [sha256.Size]byte, language uint32) ([]byte, 
 // EncodeRollback makes the command that returns from the script with this hash to the one before.
 func EncodeRollback(from [sha256.Size]byte) ([]byte, error) {
 	return EncodeCall(names.Rollback, from[:])
-}
-
-// EncodeRollbackSkipping is EncodeRollback without a call of the function rollback. The script has
-// to run in version 7 of the language or later.
-func EncodeRollbackSkipping(from [sha256.Size]byte) ([]byte, error) {
-	return EncodeCall(names.Rollback, from[:], true)
 }
 
 // EncodeUpgrade makes the command that moves the script with this hash to a newer version of the
@@ -131,50 +123,4 @@ type Earlier = requests.Earlier
 // It returns a map with source.
 func EncodeKeptSource(hash [sha256.Size]byte) ([]byte, error) {
 	return EncodeCall(names.Script, hash[:])
-}
-
-// EncodeHistory makes the command that adds a version to the end of the history of the script with
-// this hash, so that a machine can go back to a script that it has never run. It succeeds without
-// effect if the machine has that script. All nodes need version 12 of the language.
-func EncodeHistory(e Earlier, from [sha256.Size]byte) ([]byte, error) {
-	command, err := EncodeCall(names.Push, e.Name, e.Text, e.Mark(), from[:], newSeed())
-	if err != nil {
-		return nil, err
-	}
-	return names.WithLibraries(command, e.Libraries), nil
-}
-
-// EncodeRollbackPlan makes the command that tries rollbacks to one or more versions, newest first,
-// and changes nothing. skips leaves out their functions rollback. The result is that of
-// EncodeRehearse, with the steps, memory and writes of these functions. It has misfit,
-// if rows of a checked map lack the last version's type, and broken, if that version has an
-// invariant and the running script's fails already. All nodes need version 12 of the language.
-func EncodeRollbackPlan(way []Earlier, skips bool) ([]byte, error) {
-	if len(way) == 0 {
-		return nil, &core.Failure{Code: NoHistory, Message: "a rollback needs an earlier version"}
-	}
-	var libraries []core.LibraryStatus
-	between, last := []any{}, way[len(way)-1]
-	for _, e := range way {
-		between = append(between, e.Text, e.Language)
-		for _, l := range e.Libraries {
-			if !slices.Contains(libraries, l) {
-				libraries = append(libraries, l)
-			}
-		}
-	}
-	command, err := EncodeCall(names.Push, last.Name, last.Text, requests.PlanMark+last.Mark(),
-		make([]byte, sha256.Size), skips, between[:len(between)-2])
-	if err != nil {
-		return nil, err
-	}
-	return names.WithLibraries(command, libraries), nil
-}
-
-// EncodeTrialAfter is EncodeTrial after a rollback to e from the version replaced. It judges the
-// rows as the plan of that rollback does; isMended says that a function rollback has run. It fails
-// with Outdated unless e runs. All nodes need version 12 of the language.
-func EncodeTrialAfter(e, replaced Earlier, isMended bool, cursor string) ([]byte, error) {
-	return EncodeCall(requests.TrialQuery, e.Name, e.Text, e.Mark(), cursor, replaced.Text,
-		replaced.Language, isMended)
 }

@@ -146,7 +146,7 @@ func (m *Machine) applyEarlier(e *core.Entry, a *requests.Arguments) (core.Resul
 	return m.extendHistory(earlier, from, a), nil
 }
 
-// extendHistory executes the command of EncodeHistory.
+// extendHistory adds a version to the end of the history.
 func (m *Machine) extendHistory(
 	e Earlier, from [sha256.Size]byte, a *requests.Arguments,
 ) core.Result {

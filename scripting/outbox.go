@@ -52,7 +52,7 @@ func (m *Machine) Outbox() (Outbox, bool) {
 }
 
 // ServicesAfter returns the services of the script that a push, a rollback or their plan would
-// install, or that EncodeHistory brings. It returns nil for other commands, and for those that will
+// install, or that a rollback brings. It returns nil for other commands, and for those that will
 // fail. It loads that script, and may be called from any goroutine.
 func (m *Machine) ServicesAfter(command []byte) []string {
 	if next := installedAfter(m.installed.Load(), command); next != nil {

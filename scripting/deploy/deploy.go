@@ -4,6 +4,8 @@
 package deploy
 
 import (
+	"bytes"
+
 	"github.com/vmihailenco/msgpack/v5"
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 
@@ -13,6 +15,17 @@ import (
 // MaxInEntry is the most rows of a map that one entry converts or reverts. It is part of the
 // language.
 const MaxInEntry = 10_000
+
+// Fields returns an answer as maps and lists, with the names of its JSON.
+func Fields(answer any) (fields any, err error) {
+	var encoded bytes.Buffer
+	e := msgpack.NewEncoder(&encoded)
+	e.SetCustomStructTag("json")
+	if err = e.Encode(answer); err == nil {
+		err = msgpack.Unmarshal(encoded.Bytes(), &fields)
+	}
+	return fields, err
+}
 
 // Installed is the answer to a push or a rollback.
 type Installed struct {

@@ -95,7 +95,7 @@ const inMachine = "scripting/internal/"
 // further packages in inMachine, and what all parts need.
 func machinePart(name, parts, further string) arrow {
 	to := []string{"core!", "core/access", "core/msgpack", "core/garbage",
-		"scripting/lua", "scripting/internal/state", "scripting/value"}
+		"scripting/lua", "scripting/internal/state", "scripting/value", "scripting/deploy"}
 	for other := range strings.FieldsSeq(parts + " " + further + " calls effects installed script") {
 		to = append(to, inMachine+other)
 	}

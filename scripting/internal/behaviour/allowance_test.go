@@ -173,7 +173,7 @@ func TestOldRollbackIsBoundedOnlyByTheMemory(t *testing.T) {
 		second, _ := l.Running()
 		l.want(ok(EncodeRollback(second.Hash)), want)
 		if l.Version() == 2 {
-			l.want(ok(EncodeRollbackSkipping(second.Hash)), "{")
+			l.want(ok(encodeRollbackSkipping(second.Hash)), "{")
 		}
 	}
 }

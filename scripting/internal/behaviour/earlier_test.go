@@ -161,7 +161,7 @@ func TestPlanOfARollbackLeavesNoTrace(t *testing.T) {
 		{[]Earlier{first, {Source: bare, Language: 12}}, false, "desk v2 does not come before desk v1"},
 		{[]Earlier{{Source: raffle(1, false), Language: 12}}, false, "raffle v1 does not come before"},
 	} {
-		data, err := EncodeRollbackPlan(c.way, c.skips)
+		data, err := encodeRollbackPlan(c.way, c.skips)
 		if got := l.do(must(t, data, err)); !strings.Contains(got, c.want) {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
@@ -173,7 +173,7 @@ func TestPlanOfARollbackLeavesNoTrace(t *testing.T) {
 }
 
 func (l *living) historyOf(e Earlier) []byte {
-	data, err := EncodeHistory(e, scriptOf(l).Hash)
+	data, err := encodeHistory(e, scriptOf(l).Hash)
 	return must(l.t, data, err)
 }
 
@@ -187,7 +187,7 @@ func TestHistoryTakesOnlyEarlierVersionsThatFit(t *testing.T) {
 	}
 	l.wantNoTrace(at(21), Refused)
 	l.wantNoTrace(l.historyOf(Earlier{Source: desk(1, "", ""), Language: 12}), Refused)
-	data, err := EncodeHistory(Earlier{Source: raffle(1, false), Language: 9}, [sha256.Size]byte{})
+	data, err := encodeHistory(Earlier{Source: raffle(1, false), Language: 9}, [sha256.Size]byte{})
 	l.wantNoTrace(must(t, data, err), Outdated)
 	for version := 17; version > 17-MaxPast; version-- {
 		l.want(at(version), "{")
@@ -213,7 +213,7 @@ func TestAddedScriptHasItsRandomKeyAndLibraries(t *testing.T) {
 	e := Earlier{Source: probing(1, loadsProbe, "p.answer()"), Language: 12}
 	l.wantNoTrace(l.historyOf(e), Refused)
 	e.Libraries = installedIn(t, e.Source, 12).Libraries()
-	data, err := EncodeRollbackPlan([]Earlier{e}, false)
+	data, err := encodeRollbackPlan([]Earlier{e}, false)
 	l.wantNoTrace(must(t, data, err), "{")
 	l.want(l.historyOf(e), "{")
 	l.restart()
@@ -227,7 +227,7 @@ func TestPlanOfARollbackNamesItsServicesAndWebhooks(t *testing.T) {
 		local mail = service("mail")
 		return { name = "raffle", version = 1, commands = { c = function() end },
 		  routes = { ["POST /paid"] = { webhook = "pay", run = function() end } } }`)}}
-	plan, err := EncodeRollbackPlan([]Earlier{e}, false)
+	plan, err := encodeRollbackPlan([]Earlier{e}, false)
 	for _, command := range [][]byte{must(t, plan, err), l.historyOf(e)} {
 		if got := l.ServicesAfter(command); !slices.Equal(got, []string{"mail"}) {
 			t.Errorf("got the services %q, want mail", got)
@@ -256,7 +256,7 @@ func TestPlanOfARollbackRunsTheInvariantOnlyToCompareIt(t *testing.T) {
 	const fails = "invariant = function() return false end,"
 	l := installedIn(t, desk(2, "", fails), 12)
 	for fields, isBroken := range map[string]bool{"": false, fails: true} {
-		data, err := EncodeRollbackPlan([]Earlier{{Source: desk(1, "", fields), Language: 12}}, false)
+		data, err := encodeRollbackPlan([]Earlier{{Source: desk(1, "", fields), Language: 12}}, false)
 		if got := l.do(must(t, data, err)); strings.Contains(got, `"broken":true`) != isBroken {
 			t.Errorf("%q: the plan answers %s", fields, got)
 		}

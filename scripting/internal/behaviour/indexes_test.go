@@ -261,7 +261,7 @@ func TestNewCommandsAreUnknownInVersion6(t *testing.T) {
 	l := installedIn(t, ledger(1, "", ""), Language)
 	l.wantNoTrace(encode(t, names.Prepare), UnknownCommand)
 	l.wantNoTrace(encode(t, cancelCommand), UnknownCommand)
-	data, err := EncodeRollbackSkipping(scriptOf(l).Hash)
+	data, err := encodeRollbackSkipping(scriptOf(l).Hash)
 	l.wantNoTrace(must(t, data, err), BadArguments)
 }
 
@@ -269,7 +269,7 @@ func TestOldRollbackCanSkipItsFunction(t *testing.T) {
 	l := installedIn(t, ledger(1, "", ""), oldLanguage)
 	l.do(pushOver(t, l.Machine, ledger(2, "", `rollback = function() fail("no") end`)))
 	l.wantNoTrace(rollbackOf(t, l.Machine), "no: rollback")
-	data, err := EncodeRollbackSkipping(scriptOf(l).Hash)
+	data, err := encodeRollbackSkipping(scriptOf(l).Hash)
 	l.do(must(t, data, err))
 	if l.Version() != 1 {
 		t.Errorf("got version %d, want 1", l.Version())

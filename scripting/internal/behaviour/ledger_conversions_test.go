@@ -18,7 +18,8 @@ func (l *living) try(src Source) (last deploy.Trial, failure string) {
 	for more := true; more; more = last.Next != "" {
 		data, err := c.Trial(last.Next)
 		r := l.Query(must(l.t, data, err))
-		if last = (deploy.Trial{}); r.Failure != nil {
+		last = deploy.Trial{}
+		if r.Failure != nil {
 			return last, r.Failure.Error()
 		} else if err := DecodeAnswer(r.Value, &last); err != nil {
 			l.t.Fatal(err)

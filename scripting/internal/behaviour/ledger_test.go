@@ -157,10 +157,12 @@ func TestListsMustAgree(t *testing.T) {
 	l.wantDeploy("migration 'double' is retired, so version 1 cannot", 1, orderMaps)
 
 	c := l.changeTo(booked(5, orderMaps, tripling, doubling), 5)
-	if c.Assume = "none"; !strings.Contains(l.deploy(c), "has no migration 'none'") {
+	c.Assume = "none"
+	if !strings.Contains(l.deploy(c), "has no migration 'none'") {
 		t.Error("an unknown migration was assumed")
 	}
-	if c.Assume = "triple"; l.deploy(c) != "OK [double]" || len(scriptOf(l).Previous) > 0 {
+	c.Assume = "triple"
+	if l.deploy(c) != "OK [double]" || len(scriptOf(l).Previous) > 0 {
 		t.Error("want the rest of the list applied, and no history")
 	}
 	l.wantOrders(4, 10, 12)
@@ -224,7 +226,8 @@ func TestRollbackLosesOnlyWhatItNames(t *testing.T) {
 		"  push a mended version, or add --discard orders.note", 1, orderMaps)
 	l.wantNoTrace(rollbackOf(t, l.Machine), "refused: the rollback loses")
 	c := l.changeTo(booked(1, orderMaps), 1)
-	if c.Discard = []string{"orders.note"}; l.deploy(c) != "OK [note]" {
+	c.Discard = []string{"orders.note"}
+	if l.deploy(c) != "OK [note]" {
 		t.Error("the rollback was refused with --discard")
 	}
 	l.wantOrders(1, 2, 3)
@@ -334,7 +337,8 @@ func TestOldFieldsEndAtLevel10(t *testing.T) {
 	l.wantNoTrace(rollbackOf(t, l.Machine), "refused: version 3 has migrate, convert or rollback")
 	l.wantDeploy("a rollback has left the migrate of version 2 in this data", 4, orderMaps)
 	c := l.changeTo(booked(4, orderMaps, `{ name = "start", since = 3 }`), 4)
-	if c.Assume = "start"; l.deploy(c) != "OK []" {
+	c.Assume = "start"
+	if l.deploy(c) != "OK []" {
 		t.Error("the push was refused with --assume")
 	}
 }

@@ -125,8 +125,8 @@ func TestLeaderRefusesAMistakeThatApplyAccepts(t *testing.T) {
 	check(false, "mended push")(EncodePush(vetted(4, lost+" m:set(k, r)"), from))
 	check(false, "rollback")(EncodeRollback(from))
 	check(false, "builds of a rollback")(EncodePrepareIn(Source{}, from, 13))
-	check(false, "history")(EncodeHistory(earlier, from))
-	check(false, "plan of a rollback")(EncodeRollbackPlan([]Earlier{earlier}, false))
+	check(false, "history")(encodeHistory(earlier, from))
+	check(false, "plan of a rollback")(encodeRollbackPlan([]Earlier{earlier}, false))
 }
 
 func TestScriptIsVettedBesideTheLeader(t *testing.T) {

@@ -56,7 +56,8 @@ func ReadChange(name string, a *Arguments) (c Change, seed []byte, isPlan bool) 
 			c.Language, isPlan = Planned(name, argument)
 		}
 	}
-	if c.Replaces = a.Hash(); a.Left() > 0 {
+	c.Replaces = a.Hash()
+	if a.Left() > 0 {
 		hash := a.Hash() // which has the same length
 		seed = hash[:]
 	}

@@ -1,12 +1,8 @@
 package requests
 
 import (
-	"bytes"
-	"cmp"
-
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/scripting/deploy"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -41,11 +37,8 @@ func Reply(v any) core.Result {
 
 // ReplyWith is Reply for a struct of package deploy.
 func ReplyWith(answer any) core.Result {
-	var encoded bytes.Buffer
-	e := msgpack.NewEncoder(&encoded)
-	e.SetCustomStructTag("json")
-	var fields any
-	if err := cmp.Or(e.Encode(answer), msgpack.Unmarshal(encoded.Bytes(), &fields)); err != nil {
+	fields, err := deploy.Fields(answer)
+	if err != nil {
 		return script.Failed(script.Error, err.Error())
 	}
 	return Reply(fields) // which sorts them

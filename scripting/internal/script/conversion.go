@@ -61,7 +61,8 @@ func (s *Script) ConversionIn(v *state.View, at int) (c Conversion, ok bool) {
 		t, _ := r.Next() // what is stored has been checked
 		fields[i], c.Lacks = Text(t.Bytes), int(t.Number)
 	}
-	if c.Next, c.Failure, c.Failed = fields[0], fields[1], fields[2]; c.Lacks == 0 {
+	c.Next, c.Failure, c.Failed = fields[0], fields[1], fields[2]
+	if c.Lacks == 0 {
 		c.Earlier = fields[3:]
 	}
 	return c, true

@@ -93,7 +93,8 @@ func (p *pass) rewrite(number int, choose func(key string) bool) *core.Failure {
 			if val, f = p.stepRow(number, row, &losses); f != nil {
 				return
 			}
-			if counter.Row(row.Val, val); val != row.Val {
+			counter.Row(row.Val, val)
+			if val != row.Val {
 				p.space.Set(number, script.Raw(row.Key), script.Raw(val))
 				p.hasWritten = true
 			}

@@ -39,7 +39,7 @@ type wayBack struct {
 	misfit   string
 }
 
-// PlanRollback executes the command of scripting.EncodeRollbackPlan.
+// PlanRollback tries rollbacks to one or more versions, and changes nothing.
 func PlanRollback(
 	e *core.Entry, running *installed.Script, st *current.State, target requests.Earlier,
 	a *requests.Arguments, call RollbackCall,

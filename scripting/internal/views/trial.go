@@ -26,7 +26,8 @@ func (v *View) Trial(a *requests.Arguments) core.Result {
 	r := requests.ReadQueried(a)
 	name, cursor, _ := strings.Cut(a.Text(state.MaxName+4*value.MaxKey), ":")
 	from, err := hex.DecodeString(cursor)
-	if r.ReadOptions(a); err != nil {
+	r.ReadOptions(a)
+	if err != nil {
 		a.Reject("the cursor is not one that a page has returned")
 	}
 	if err := v.acquire(); err != nil {

@@ -93,7 +93,7 @@ func dataFlags() []cli.Flag {
 		text("machine", defaults.Machine, "", "machine `PLUGIN` to replicate"),
 		text("data", "", "data/node<id>",
 			"data `DIRECTORY`; with --discover and no --id, the parent of node<id>"),
-		text("store", defaults.Store, "", "`PLUGIN` that stores the log"),
+		text("store", defaults.Store, "", "`PLUGIN` that stores the log; naming another converts it"),
 		number("snapshot-entries", 0, "1000000",
 			"`NUMBER` of entries between snapshots; more while the log is smaller than the state"),
 		text("snapshot-bytes", "", "64MiB", "`BYTES` of entries between snapshots"),
