@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,11 +16,17 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/tidelock"
 )
 
-// servedLanguage is the newest language of a cluster with old data, until cluster upgrade.
-const servedLanguage = 12
+// withLedger writes the version that follows the script of 0.1, with a list in place of its fields
+// migrate and rollback.
+func withLedger(t *testing.T) string {
+	next := regexp.MustCompile(`(?m)^  (migrate|rollback) = .*\n`).
+		ReplaceAllString(text(t, "testdata/released", "v2.lua"), "")
+	return writeScript(t, t.TempDir(), "v3.lua", strings.Replace(next, "version = 2,",
+		`version = 3, migrations = { { name = "start", since = 2 } },`, 1))
+}
 
 // TestReleasedDataChangesLanguage starts nodes on data of 0.1, which runs scripts in language 5,
-// and changes between that and servedLanguage under load.
+// and changes between that and the newest under load.
 func TestReleasedDataChangesLanguage(t *testing.T) {
 	dir := filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal")
 	c := released(t, dir, "wal")
@@ -33,15 +40,18 @@ func TestReleasedDataChangesLanguage(t *testing.T) {
 		goal := written.Load() + 200
 		Eventually(t, "more writes", func() bool { return written.Load() >= goal })
 	}
+	push := "push " + withLedger(t)
+	c.Client(t, "script", "upgrade").Want(t, exit.Failed, "cluster upgrade")
+	c.upgradeCluster(t)
 	for _, one := range []struct {
-		command  string
-		language uint32
+		command, version string
+		language         uint32
 	}{
-		{"upgrade", servedLanguage}, {"rollback", scripting.OldestLanguage},
-		{"upgrade", servedLanguage},
+		{push, "3", scripting.NewestLanguage}, {"rollback", "2", scripting.OldestLanguage},
+		{push, "3", scripting.NewestLanguage},
 	} {
 		more()
-		c.Client(t, "script", one.command).Want(t, exit.OK, "OK version=2 ")
+		c.Client(t, strings.Fields("script "+one.command)...).Want(t, exit.OK, "OK version="+one.version)
 		more()
 		c.runsIn(t, one.language)
 	}
@@ -90,11 +100,19 @@ func putNewKeys(t *testing.T, c *Cluster, written *atomic.Int64) (stop func()) {
 func TestReleasedBackupChangesLanguage(t *testing.T) {
 	dir := filepath.Join(unpack(t, "testdata/released/wal-68d9779.tar.gz"), "wal")
 	c := programs.Restored(t, 3, filepath.Join(dir, "backup.snap"))
-	c.Client(t, "script", "upgrade").Want(t, exit.OK, "OK version=2 ")
-	c.runsIn(t, servedLanguage)
+	c.upgradeCluster(t)
+	c.Client(t, "script", "push", withLedger(t)).Want(t, exit.OK, "OK version=3 ")
+	c.runsIn(t, scripting.NewestLanguage)
 	c.Client(t, "put", "after", "restore").Want(t, exit.OK, "OK leader=")
 	c.Settled(t, 3)
 	reads(t, c, append(held, [2]string{"get after", "restore"}))
+}
+
+// upgradeCluster runs cluster upgrade, once the nodes know each other's versions.
+func (c *Cluster) upgradeCluster(t *testing.T) {
+	Eventually(t, "cluster upgrade", func() bool {
+		return c.Client(t, "cluster", "upgrade").Code == exit.OK
+	})
 }
 
 // runsIn checks in a backup which version of the language the script runs in.

@@ -59,7 +59,7 @@ func TestReleasedDataIsRead(t *testing.T) {
 			}
 			c.Leader(t)
 			reads(t, c, append(held, [2]string{"get k2", "again"}))
-			c.Client(t, "script", "rollback").Want(t, exit.OK, "version=1")
+			c.Client(t, "script", "show", "--version", "1", "--source").Want(t, exit.OK, "version = 1")
 			c.Client(t, "get", "k2").Want(t, exit.OK, "again")
 			c.Settled(t, 3)
 

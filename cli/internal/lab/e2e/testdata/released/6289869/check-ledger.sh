@@ -9,7 +9,7 @@ list() { sed "s/UNIT = 1/UNIT = 100/; s|version = 1,|version = $2, migrations = 
 # told MACHINE TEXT COMMAND… fails unless the command is refused with the text, and changes no row.
 told() {
   local before; before=$(on "$1" query summary)
-  ! on "$1" "${@:3}" >said 2>&1 && grep -qF -- "$2" said || bad "$1 is not told '$2': $(cat said)"
+  ! on "$1" "${@:3}" >said 2>&1 && sed 's/\\"/"/g' said | grep -qF -- "$2" || bad "$1 is not told '$2': $(cat said)"
   [ "$(on "$1" query summary)" = "$before" ] || bad "a refusal has changed $1"
 }
 pushed() { on "$1" script push "${@:2}" --wait >said 2>&1 || bad "$1 does not take $2: $(cat said)"; }
