@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -31,28 +32,14 @@ var (
 	seedCount = flag.Uint64("deploys.seeds", usualSeeds, "the number of its seeds")
 )
 
+var errBroken = errors.New("a rule is broken")
+
 const (
-	usualSeeds = 100
+	usualSeeds = largeEvery - 1
 	largeEvery = 100 // one in so many seeds has a map of largeRows
 	template   = "t-template"
 	allTenants = "t-*"
 )
-
-// keptSeeds run with the usual ones. They have a large map, or have failed once.
-var keptSeeds = []uint64{200, 300}
-
-// wantedEvents must each occur within usualSeeds, so that refusing everything does not pass.
-var wantedEvents = []string{
-	"push that migrates", "push that skips a version", "push from language 12", "push with --assume",
-	"rollback that migrates", "rollback that discards", "rollback to a borrowed script",
-	"rollback to language 12", "restore", "killed leader", "interrupted client",
-	"write during a conversion", "rollback during a conversion",
-	"refused: " + string(edited), "refused: " + string(diverged),
-	"refused: " + string(unknownWork), "refused: " + string(retired), "refused: " + string(loses),
-	"refused: " + string(leaves), "refused: " + string(undeclared), "refused: " + string(seedsRows),
-	"refused: " + string(noWayBack), "refused: " + string(rollbackLoss),
-	"refused: " + string(tooLarge),
-}
 
 // TestDeploysAgainstAModel runs a year for each seed. The rules:
 //
@@ -62,24 +49,45 @@ var wantedEvents = []string{
 //   - A follower that takes over has the digest of its leader.
 //   - Each conversion ends.
 func TestDeploysAgainstAModel(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(800)) // loading scripts makes much garbage
-	t.Chdir(t.TempDir())
-	events := map[string]int{}
 	var seeds []uint64
 	for i := range *seedCount {
 		seeds = append(seeds, *firstSeed+i)
 	}
-	if *seedCount == usualSeeds {
-		seeds = append(seeds, keptSeeds...)
+	wanted := []string{
+		"push that migrates", "push that skips a version", "push from language 12", "push with --assume",
+		"rollback that migrates", "rollback that discards", "rollback to a borrowed script",
+		"rollback to language 12", "restore", "killed leader", "interrupted client",
 	}
+	for _, c := range []cause{
+		edited, diverged, unknownWork, retired, loses, leaves, undeclared, seedsRows, noWayBack,
+		rollbackLoss,
+	} {
+		wanted = append(wanted, "refused: "+string(c))
+	}
+	if isUsual := *firstSeed == 1 && *seedCount == usualSeeds; !isUsual && *seedCount < 1000 {
+		wanted = nil
+	}
+	runYears(t, seeds, wanted...)
+}
+
+func TestDeploysOnALargeMap(t *testing.T) {
+	runYears(t, []uint64{largeEvery, 2 * largeEvery, 3 * largeEvery}, "write during a conversion",
+		"rollback during a conversion", "refused: "+string(tooLarge))
+}
+
+// runYears runs seeds. Each wanted event must occur, so that refusing everything does not pass.
+func runYears(t *testing.T, seeds []uint64, wanted ...string) {
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // loading scripts makes much garbage
+	t.Chdir(t.TempDir())
+	events := map[string]int{}
 	for _, seed := range seeds {
 		synctest.Test(t, func(t *testing.T) { newWorld(t, seed, events).year() })
 	}
 	for _, event := range slices.Sorted(maps.Keys(events)) {
 		t.Logf("%6d %s", events[event], event)
 	}
-	for _, event := range wantedEvents {
-		if events[event] == 0 && *seedCount >= usualSeeds && (*firstSeed == 1 || *seedCount >= 1000) {
+	for _, event := range wanted {
+		if events[event] == 0 {
 			t.Errorf("no seed had the event %q", event)
 		}
 	}
@@ -123,10 +131,16 @@ func (w *world) tell(format string, args ...any) {
 	w.story = append(w.story, fmt.Sprintf(format, args...))
 }
 
+// fail ends the test. Within a request it panics, as the client would wait for a goroutine that has
+// ended; run recovers.
 func (w *world) fail(format string, args ...any) {
 	w.t.Helper()
-	w.t.Fatalf("%s\n\nbroken: %.3000s\nto repeat: make sim-deploys SEED=%d SEEDS=1",
+	w.t.Errorf("%s\n\nbroken: %.3000s\nto repeat: make sim-deploys SEED=%d SEEDS=1",
 		strings.Join(w.story, "\n"), fmt.Sprintf(format, args...), w.seed)
+	if w.Around != nil {
+		panic(errBroken)
+	}
+	w.t.FailNow()
 }
 
 func (w *world) must(err error) {
@@ -284,7 +298,15 @@ func (w *world) run(
 	defer interrupt()
 	w.tell("$ tidelock script %s", strings.Join(words, " "))
 	last := time.Now()
-	w.Around = func(name, call string, do func() error) error {
+	w.Around = func(name, call string, do func() error) (err error) {
+		defer func() {
+			if p := recover(); p == errBroken {
+				interrupt()
+				err = errBroken
+			} else if p != nil {
+				panic(p)
+			}
+		}()
 		if time.Since(last) > 0 {
 			last = time.Now()
 			w.convert()
@@ -311,6 +333,10 @@ func (w *world) run(
 		words = append(words, "--parallel=1")
 	}
 	got = w.Run(ctx, script.New, append([]string{"script"}, words...)...)
+	w.Around = nil
+	if w.t.Failed() {
+		w.t.FailNow()
+	}
 	w.tell("%.2000s%.2000sexit code %d", got.Out, got.Err, got.Code)
 	return got, wasCut
 }

@@ -133,31 +133,31 @@ var deploys = []Mutant{
 	}, {
 		Name: "ledger: migrate sees the convert of a later migration",
 		File: "scripting/internal/script/levels.go", Package: ledgerSim,
-		Test: "TestDeploysAgainstAModel",
+		Test: "TestDeploysOnALargeMap",
 		Old:  "return len(s.Migrations) - s.Unapplied",
 		New:  "return len(s.Migrations)",
 	}, {
 		Name: "ledger: a write during a conversion records no level",
 		File: "scripting/internal/language/convert.go", Package: ledgerSim,
-		Test: "TestDeploysAgainstAModel",
+		Test: "TestDeploysOnALargeMap",
 		Old:  "s.Space.Set(at, key, s.LevelMark(s.CallLevel()))",
 		New:  "_ = at",
 	}, {
 		Name: "ledger: the list grows during a conversion",
 		File: "scripting/internal/takeover/conversions.go", Package: ledgerSim,
-		Test: "TestDeploysAgainstAModel",
+		Test: "TestDeploysOnALargeMap",
 		Old:  "!c.allows(&x, now)",
 		New:  "!c.allows(&x, now) && false",
 	}, {
 		Name: "ledger: a rollback forgets the rows that steps have converted",
 		File: "scripting/internal/takeover/migrations.go", Package: ledgerSim,
-		Test: "TestDeploysAgainstAModel",
+		Test: "TestDeploysOnALargeMap",
 		Old:  "c.markConvertedRows()",
 		New:  "_ = c",
 	}, {
 		Name: "ledger: a rollback reverts any number of rows",
 		File: "scripting/internal/takeover/conversions.go", Package: ledgerSim,
-		Test: "TestDeploysAgainstAModel",
+		Test: "TestDeploysOnALargeMap",
 		Old:  "if rows <= deploy.MaxInEntry {",
 		New:  "if true {",
 	}, {
