@@ -1,6 +1,7 @@
 package nodedir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
@@ -16,6 +18,9 @@ import (
 // StoreMark ends the name of an empty file by which migrate-store says that the directory without
 // that suffix is an old log. By it, a node reports that log even if its binary lacks the store.
 const StoreMark = ".store"
+
+// UploadsName is the directory of the backups that are being restored, in a data directory.
+const UploadsName = "uploads"
 
 // Convert makes the store named to keep the log of a data directory, which is locked. s has that
 // log, and open opens the new store in its directory. The identity goes through these states, so
@@ -36,7 +41,14 @@ func (s Source) Convert(
 	if err != nil {
 		return a, err
 	}
-	target := filepath.Join(dir, to)
+	former, target := filepath.Join(dir, owner.Store), filepath.Join(dir, to)
+	if err := cmp.Or(checkApart(dir, former, target), checkApart(dir, target, former)); err != nil {
+		return a, err
+	}
+	before, err := contents(fsys, former)
+	if err != nil {
+		return a, err
+	}
 	if names, err := contents(fsys, target); err != nil {
 		return a, err
 	} else if len(names) > 0 {
@@ -47,6 +59,9 @@ func (s Source) Convert(
 		return a, err
 	}
 	if a, err = s.Clone(ctx, open); err == nil {
+		err = s.checkNoneAdded(fsys, former, target, before)
+	}
+	if err == nil {
 		err = dropReach(fsys, dir, target)
 	}
 	if err != nil {
@@ -55,6 +70,47 @@ func (s Source) Convert(
 	}
 	owner.Store, owner.UnusedStore = to, owner.Store
 	return a, owner.Write(fsys, dir)
+}
+
+// checkApart checks that the directory of a store can be deleted without that of the other store,
+// or another of the node. They may have one name, or be links.
+func checkApart(dir, store, other string) error {
+	for _, kept := range []string{
+		dir, other, Snapshots(dir), Retained(dir), Machine(dir), filepath.Join(dir, UploadsName),
+	} {
+		if Holds(store, kept) {
+			return fmt.Errorf("a store needs a directory of its own, but the node also uses %s for %s",
+				store, kept)
+		}
+	}
+	return nil
+}
+
+// Holds reports whether the path inner leads to or into the directory outer, also by links.
+func Holds(outer, inner string) bool {
+	resolve := func(path string) string {
+		path, _ = filepath.Abs(path)
+		resolved, _ := filepath.EvalSymlinks(path) // empty if it does not exist
+		return cmp.Or(resolved, path) + string(filepath.Separator)
+	}
+	return strings.HasPrefix(resolve(inner), resolve(outer))
+}
+
+// checkNoneAdded checks that the options of the new store have not put its files into the directory
+// former, which had the names before. The open source may add files too. If it does not say which
+// are its own, they count as such only if the new store has files in target.
+func (s Source) checkNoneAdded(fsys vfs.FS, former, target string, before []string) error {
+	after, err := contents(fsys, former)
+	own, targetErr := contents(fsys, target)
+	owner, knowsFiles := core.As[core.OwningStore](s.Store)
+	for _, name := range after {
+		isOfSource := knowsFiles && owner.OwnsFile(name) || !knowsFiles && len(own) > 0
+		if !isOfSource && !slices.Contains(before, name) {
+			return fmt.Errorf("the new store has put %s into the directory of the former one; delete "+
+				"it, and give the new store another directory", filepath.Join(former, name))
+		}
+	}
+	return cmp.Or(err, targetErr)
 }
 
 // dropReach clears Runs.Reach if the new store keeps its log elsewhere than in target. The next

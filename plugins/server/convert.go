@@ -80,12 +80,17 @@ func (c Config) convert(
 	what := fmt.Sprintf("converting the log from %s to %s", former.Store.Name, c.Store.Name)
 	l.convert(&what)
 	defer l.convert(nil)
+	former.Machine.Name = cmp.Or(r.Identity().Machine, c.Machine.Name) // the flag is checked later
 	machineDir := former.machineDir()
 	store, err := former.openStore()
 	if err != nil {
 		return a, err
 	}
 	defer store.Close() // it is only read
+	if _, hasSnapshots := store.(core.SnapshotStore); !hasSnapshots && r.HasLostOuterLog(store) {
+		return a, fmt.Errorf("store %s does not find the log; give it the options that it had",
+			former.Store.Name)
+	}
 	if err := cmp.Or(r.CheckSource(store), former.checkOnlyLog(machineDir, store)); err != nil {
 		return a, err
 	}

@@ -208,6 +208,55 @@ func TestConversionSparesTheFilesOfAMachine(t *testing.T) {
 	c.Store.Options = nil
 	c.OptionsOf = func(string) map[string]string { return options }
 	c.refuses("wal", "machine ticks may have files in "+options["dir"])
+	c.Machine.Name = "" // forgotten
+	c.refuses("wal", "machine ticks may have files in "+options["dir"])
+}
+
+func TestLogThatTheFormerStoreDoesNotFindIsNotConverted(t *testing.T) {
+	options := map[string]string{"dir": t.TempDir()}
+	c := newConverting(t, Plugin{"away", options})
+	c.Store.Options = nil
+	c.OptionsOf = func(string) map[string]string { return map[string]string{"dir": t.TempDir()} }
+	c.refuses("wal", "store away does not find the log")
+	c.OptionsOf = func(string) map[string]string { return options }
+	c.start("wal")
+}
+
+func TestLogIsNotConvertedIntoTheDirectoryThatIsDeleted(t *testing.T) {
+	c := newConverting(t, Plugin{Name: "wal"})
+	inner := filepath.Join(c.Dir, "wal", "new")
+	c.Store.Options = map[string]string{"dir": inner}
+	c.refuses("away", "the new store has put "+inner)
+	c.Store.Options = nil
+	c.start("wal")
+}
+
+func TestConversionSparesTheOtherDirectoriesOfTheNode(t *testing.T) {
+	c := &converting{T: t, Config: alone(t, Config{})}
+	options := map[string]string{"dir": filepath.Join(c.Dir, "away")}
+	inner := filepath.Join(options["dir"], "snapshots")
+	err := errors.Join(os.MkdirAll(inner, 0o700), os.Symlink(inner, nodedir.Snapshots(c.Dir)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Store.Options, c.SnapshotEntries = options, 3
+	c.start("away")
+	c.Store.Options, c.OptionsOf = nil, func(string) map[string]string { return options }
+	c.refuses("wal", "a store needs a directory of its own")
+	c.Store.Options = options
+	c.start("away")
+}
+
+func TestSingleNodeDoesNotRestartWithoutItsLog(t *testing.T) {
+	c := newConverting(t, Plugin{Name: "memory"})
+	c.refuses("wal", "keeps snapshots itself")
+	n, err := Start(t.Context(), c.Config)
+	if err == nil {
+		t.Fatalf("the node runs: %v", n.Close())
+	}
+	if want := "to start over, set Config.Dir to a new"; !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
 }
 
 func TestNodeIsLiveAndCanBeStoppedWhileItConverts(t *testing.T) {

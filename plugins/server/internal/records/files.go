@@ -15,9 +15,6 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// UploadsName is the directory of the backups that are being restored, in a data directory.
-const UploadsName = "uploads"
-
 // maxAsideNames bounds core.DiskUsage.SetAsideNames.
 const maxAsideNames = 64
 
@@ -100,7 +97,7 @@ func (l Layout) Usage() *core.DiskUsage {
 			s.add(&s.usage.Log, name)
 		case name == snapshots:
 			s.addSnapshots(name)
-		case name == UploadsName:
+		case name == nodedir.UploadsName:
 			s.add(&s.usage.Uploads, name)
 		case smallName().MatchString(name), s.isMark(name):
 			s.add(&s.usage.Rest, name)
@@ -160,12 +157,7 @@ func (s *survey) isMark(name string) bool {
 
 // holds reports whether the directory inUse is a link that leads to or into another.
 func (s *survey) holds(other, inUse string) bool {
-	outer, err := filepath.EvalSymlinks(s.path(other))
-	inner, innerErr := filepath.EvalSymlinks(s.path(inUse))
-	outer, _ = filepath.Abs(outer)
-	inner, _ = filepath.Abs(inner)
-	separator := string(filepath.Separator)
-	return err == nil && innerErr == nil && strings.HasPrefix(inner+separator, outer+separator)
+	return nodedir.Holds(s.path(other), s.path(inUse))
 }
 
 func (s *survey) addSnapshots(dir string) {

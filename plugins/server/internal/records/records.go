@@ -178,6 +178,15 @@ func (r *Records) CheckSource(store core.Store) error {
 	return r.save(next)
 }
 
+// HasLostOuterLog reports whether the node has had a log outside the directory of its store, and
+// the store is empty now. Begin does not refuse that, because peers may have the data.
+func (r *Records) HasLostOuterLog(store core.Store) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, err := store.State(core.DefaultGroup)
+	return errors.Is(err, core.ErrNoGroup) && r.owner.History.ID != 0 && r.runs.Reach == nil
+}
+
 // maxFirstOffset bounds the random part of the number of a first incarnation.
 const maxFirstOffset = 1 << 24
 
