@@ -24,7 +24,7 @@ func TestBackupOfAllMachinesKeepsDigestsAndNoSecret(t *testing.T) {
 	for _, line := range []string{
 		"machine create keys --script kv", "put a 1 --on-machine keys",
 		"machine create cache --script redis", "call set a 1 --on-machine cache",
-		"machine create bills --script " + b.file(t, "billing.lua", fmt.Sprintf(billingScript, 1)),
+		"machine create bills --script " + b.file(t, "billing.lua", fmt.Sprintf(billingScript, 1, "")),
 		"call tell pending --on-machine bills", "machine list", "status --on-machine bills",
 		"describe --on-machine bills", "calls list --on-machine bills",
 		"cluster snapshot save --all " + all,
