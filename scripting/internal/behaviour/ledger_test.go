@@ -259,12 +259,35 @@ func TestCollectionWithDataStaysDeclared(t *testing.T) {
 	}
 }
 
+func TestSkippedVersionKeepsNoDiscardedRows(t *testing.T) {
+	const dropping = `{ name = "drop", discards = { "other" } }`
+	const filled = orderMaps + ` prepare = function() other:set(1, "old form") end`
+	l := bookedWith(t, booked(1, filled), NewestLanguage, 3)
+	l.wantDeploy("migration 'drop' discards 'other', but version 3 declares", 3, orderMaps, dropping)
+	l.wantDeploy("OK [drop]", 2, `local orders = state.map("orders")`, dropping)
+	l.wantDeploy("OK []", 3, orderMaps, dropping)
+	l.wantValue("other:len()", "0")
+}
+
+func TestRollbackMayLeaveNoCollection(t *testing.T) {
+	const clearing = `{ name = "m", migrate = function() end,
+	  rollback = function() for k in orders:pairs() do orders:delete(k) end end }`
+	l := bookedWith(t, booked(2, orderMaps, clearing), NewestLanguage, 3)
+	c := l.changeTo(booked(1, "local orders"), 1)
+	c.Discard = []string{"orders"}
+	if l.deploy(c) != "OK [m]" {
+		t.Error("the rollback was refused")
+	}
+}
+
 func TestMigrationMakesNoDataOfItsOwn(t *testing.T) {
-	l := bookedWith(t, booked(1, orderMaps), NewestLanguage, 3)
+	const counted = orderMaps + ` local last = state.value("last", 0)`
+	l := bookedWith(t, booked(1, counted), NewestLanguage, 3)
 	for body, want := range map[string]string{
-		"other:set(1, 1)": "rows", `timer.at(1, "ring")`: "timers",
+		"other:set(1, 1)": "rows", "other:set(last:get() + 1, 1)": "rows",
+		`timer.at(1, "ring")`: "timers",
 	} {
-		l.wantDeploy("migration 'm' adds "+want+" to an empty machine", 2, orderMaps,
+		l.wantDeploy("migration 'm' adds "+want+" to an empty machine", 2, counted,
 			`{ name = "m", rollback = false, migrate = function() `+body+" end }")
 	}
 }
@@ -302,10 +325,21 @@ local orders = state.map("orders", { indexes = { by_n = { "n", unique = true } }
 	l.wantValue(`orders:range({ by = "by_n" })[3][2].n`, "8")
 }
 
+func since(version int, migration string) string {
+	return strings.Replace(migration, "{", fmt.Sprintf("{ since = %d,", version), 1)
+}
+
+func TestSinceAgreesWithTheRunningList(t *testing.T) {
+	l := bookedWith(t, booked(3, orderMaps, since(2, doubling)), NewestLanguage, 3)
+	l.wantDeploy("version 3 runs, and has not done that work\n  remove since", 4, orderMaps,
+		since(2, doubling), since(3, tripling))
+	l.wantDeploy("has had 'double' already\n  keep since = 2", 4, orderMaps, doubling)
+	l.wantDeploy("has had 'double' already", 5, orderMaps, since(4, doubling))
+	l.wantDeploy("OK [triple]", 4, orderMaps, since(2, doubling), tripling)
+	l.wantOrders(3, 6, 9)
+}
+
 func TestMachineOfOlderLanguageGetsALedger(t *testing.T) {
-	since := func(version int, migration string) string {
-		return strings.Replace(migration, "{", fmt.Sprintf("{ since = %d,", version), 1)
-	}
 	const start = `{ name = "start" }`
 	l := bookedWith(t, booked(3, orderMaps), 12, 3)
 	l.wantDeploy("version 3 is from before migrations, and the work of versions 4 to 7 is unknown\n"+

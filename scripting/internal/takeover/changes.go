@@ -40,14 +40,13 @@ type beforeMark struct {
 
 func journalOf(s *script.Script, space *state.Space, mark int) *beforeMark {
 	j := &beforeMark{s: s, live: space.Live(), was: map[int]map[string]string{}}
-	names, number := space.Names(), 0
+	names, last, number := space.Names(), "", -1
 	space.Writes(mark, func(w state.Write) {
-		if names[number] != w.Collection {
-			at := slices.Index(names, w.Collection)
-			if at < 0 { // the entry has dropped it
-				return
-			}
-			number = at
+		if w.Collection != last {
+			last, number = w.Collection, slices.Index(names, w.Collection)
+		}
+		if number < 0 { // the entry has dropped it
+			return
 		}
 		if j.was[number] == nil {
 			j.was[number] = map[string]string{}

@@ -20,6 +20,9 @@ func (c *Change) dropCollections() *core.Failure {
 	}
 	discards := script.Discards(c.Discard)
 	for _, m := range c.applied() {
+		if f := c.checkDropped(m); f != nil {
+			return f
+		}
 		discards = append(discards, m.Discards...)
 	}
 	for number := range c.Old.Collections {
@@ -39,6 +42,24 @@ func (c *Change) dropCollections() *core.Failure {
 		isDropped := of != "" && !isDeclared && !c.IsRollback && (wasDeclared || discards.Has(of))
 		if isDropped || isStale || isDeclared && !wasDeclared && name == of+script.Written {
 			script.Walk(live, at, func(p state.Pair) { c.space.Set(at, script.Raw(p.Key), nil) })
+		}
+	}
+	return nil
+}
+
+// checkDropped refuses a migration without functions if the next script declares data that it
+// discards. Only a version without the declaration deletes that data, so a machine that has skipped
+// that version would keep rows of an earlier form.
+func (c *Change) checkDropped(m script.Migration) *core.Failure {
+	if hasFunctions(m) {
+		return nil
+	}
+	declared := c.Next.Names()
+	for at, name := range c.space.Names() {
+		if slices.Contains(m.Discards, name) && slices.Contains(declared, name) &&
+			name != script.OutboxName && c.space.Live().Len(at) > 0 {
+			return refuse(fmt.Sprintf("migration '%s' discards '%s', but version %d declares it", m.Name,
+				name, c.Next.Version), "first push a version with that migration, and without the declaration")
 		}
 	}
 	return nil

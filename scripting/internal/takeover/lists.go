@@ -65,9 +65,27 @@ func (c *Change) resolvePush(v *state.View) *core.Failure {
 	}
 	c.keeps, c.has = commonPart(c.Old, c.Next)
 	if c.keeps == len(c.Old.Migrations) || c.Running.AllowsSameVersion {
-		return nil
+		return c.checkSince()
 	}
 	return c.mismatch()
+}
+
+// checkSince refuses a use of since that the running list contradicts. The migration would
+// otherwise never run, or run again.
+func (c *Change) checkSince() *core.Failure {
+	for i, m := range c.Next.Migrations {
+		isNamed := func(had script.Migration) bool { return had.Name == m.Name }
+		switch at := slices.IndexFunc(c.Old.Migrations[:c.keeps], isNamed); {
+		case m.IsRetired || !c.Old.Rules.Migrations:
+		case m.Since == c.Old.Version:
+			return refuse(fmt.Sprintf("migration '%s' has since = %d, but version %[2]d runs, and has not "+
+				"done that work", m.Name, m.Since), "remove since, so that the migration runs")
+		case i >= c.has && at >= 0:
+			return refuse(fmt.Sprintf("this machine has had '%s' already", m.Name), fmt.Sprintf(
+				"keep since = %d, or give new work another name", c.Old.Migrations[at].Since))
+		}
+	}
+	return nil
 }
 
 func (c *Change) resolveRollback() *core.Failure {

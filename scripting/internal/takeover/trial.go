@@ -25,6 +25,9 @@ type pageTrial struct {
 func (c *Change) TryPage(
 	v *state.View, name, from string, maxSteps int64, answer *deploy.Trial,
 ) *core.Failure {
+	if f := c.refuseToWait(v); f != nil {
+		return f
+	}
 	t := pageTrial{Change: c, answer: answer, losses: tally{s: c.Old, v: v}}
 	t.rowChecker = rowChecker{s: c.Next, v: v, of: c.Old, maxSteps: maxSteps}
 	c.Next.Succeed(c.Old, c.HasWork())
