@@ -98,7 +98,7 @@ func longestWait(b *testing.B, n *Node, work func()) float64 {
 // index or are converted, the longest in as much time afterwards, and the growth of a node's heap.
 func BenchmarkWritesDuringSteps(b *testing.B) {
 	for name, next := range map[string]scripting.Source{
-		"build":   ledgerOf(2, `indexes = { ab = { "a", "b" } }`, ""),
+		"build": ledgerOf(2, `indexes = { ab = { "a", "b" } }`, ""),
 		"convert": ledgerOf(2, "", `migrations = { { name = "c", rollback = false,
 			convert = { rows = function(row) row.c = 0 return row end } } }`),
 	} {

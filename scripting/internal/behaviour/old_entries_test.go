@@ -14,7 +14,8 @@ import (
 
 // encodeHistory makes the command that adds a version to the end of the history.
 func encodeHistory(e Earlier, from [sha256.Size]byte) ([]byte, error) {
-	command, err := EncodeCall(names.Push, e.Name, e.Text, e.Mark(), from[:], make([]byte, len(Seed{})))
+	var seed Seed
+	command, err := EncodeCall(names.Push, e.Name, e.Text, e.Mark(), from[:], seed[:])
 	if err != nil {
 		return nil, err
 	}

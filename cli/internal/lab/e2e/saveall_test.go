@@ -35,7 +35,7 @@ func TestBackupOfAllMachinesKeepsDigestsAndNoSecret(t *testing.T) {
 	}
 	wantNoSecret(t, map[string]string{"status": said, "backup": unpacked(t, all)})
 
-	before := digestsOf(t, c, "keys", "cache")
+	before := digestsOf(t, c, "keys")
 	n := c.Node(1)
 	n.Kill(t)
 	if err := os.RemoveAll(n.Dir); err != nil {
@@ -46,9 +46,11 @@ func TestBackupOfAllMachinesKeepsDigestsAndNoSecret(t *testing.T) {
 	n.Restart(t, "--cluster", "restored")
 	c.Client(t, "machine", "restore", "--all", all, "--cluster", "restored").
 		Want(t, exit.OK, "restored=3")
-	if after := digestsOf(t, c, "keys", "cache"); !maps.Equal(after, before) {
+	if after := digestsOf(t, c, "keys"); !maps.Equal(after, before) {
 		t.Errorf("got the digests %v, want %v", after, before)
 	}
+	// The digest of redis changes with each leader, which renews its key for random numbers.
+	c.Client(t, "query", "get", "a", "--on-machine", "cache").Want(t, exit.OK, "1")
 }
 
 // digestsOf returns the digest of the script, the data and the sessions of each machine. It leaves
