@@ -264,6 +264,8 @@ func TestSkippedVersionKeepsNoDiscardedRows(t *testing.T) {
 	const filled = orderMaps + ` prepare = function() other:set(1, "old form") end`
 	l := bookedWith(t, booked(1, filled), NewestLanguage, 3)
 	l.wantDeploy("migration 'drop' discards 'other', but version 3 declares", 3, orderMaps, dropping)
+	l.wantDeploy("discards 'other', but version 3 declares", 3, orderMaps,
+		strings.Replace(doubling, "{", `{ discards = { "other" },`, 1))
 	l.wantDeploy("OK [drop]", 2, `local orders = state.map("orders")`, dropping)
 	l.wantDeploy("OK []", 3, orderMaps, dropping)
 	l.wantValue("other:len()", "0")
@@ -280,12 +282,21 @@ func TestRollbackMayLeaveNoCollection(t *testing.T) {
 	}
 }
 
+func TestHiddenMapKeepsItsTimesOfExpiry(t *testing.T) {
+	const only, seats = `local orders = state.map("orders")`, ` local seats = state.map("seats"`
+	l := bookedWith(t, booked(2, only+seats+`, { expires = true })
+	  prepare = function() seats:set(1, 1) seats:expire(1, 9e12) end`), NewestLanguage, 3)
+	l.wantDeploy("OK", 1, only)
+	l.wantDeploy("declares 'seats' without expires", 2, only+seats+")")
+}
+
 func TestMigrationMakesNoDataOfItsOwn(t *testing.T) {
 	const counted = orderMaps + ` local last = state.value("last", 0)`
 	l := bookedWith(t, booked(1, counted), NewestLanguage, 3)
 	for body, want := range map[string]string{
-		"other:set(1, 1)": "rows", "other:set(last:get() + 1, 1)": "rows",
-		`timer.at(1, "ring")`: "timers",
+		"if fee:get() == nil then other:set(1, 1) end": "rows",
+		"other:set(last:get() + 1, 1)":                 "rows",
+		`timer.at(1, "ring")`:                          "timers",
 	} {
 		l.wantDeploy("migration 'm' adds "+want+" to an empty machine", 2, counted,
 			`{ name = "m", rollback = false, migrate = function() `+body+" end }")
@@ -374,6 +385,26 @@ func TestOldFieldsEndAtLevel10(t *testing.T) {
 	c.Assume = "start"
 	if l.deploy(c) != "OK []" {
 		t.Error("the push was refused with --assume")
+	}
+}
+
+func TestWorkOfAnOldFieldIsNotTakenForNewWork(t *testing.T) {
+	old := booked(2, orderMaps)
+	old.Text = []byte(strings.Replace(string(old.Text), "commands =",
+		"migrate = function() end, commands =", 1))
+	l := bookedWith(t, old, 12, 3)
+	l.wantDeploy(`begin it with { name = "start", since = 2 }`, 3, orderMaps, doubling)
+	l.wantDeploy("OK [triple]", 3, orderMaps, `{ name = "start", since = 2 }`, tripling)
+	l.wantOrders(3, 6, 9)
+}
+
+func TestPlanReportsTheRowsThatDiscardsDeletes(t *testing.T) {
+	l := bookedWith(t, booked(1, orderMaps), NewestLanguage, 3)
+	next := booked(2, `local orders = state.map("renamed")`, `{ name = "m", discards = { "orders" } }`)
+	data, err := l.changeTo(next, 2).Plan()
+	const want = `"by":"discards","changed":0,"collection":"orders","deleted":3`
+	if got := l.do(must(t, data, err)); !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -204,10 +204,9 @@ func (c *Change) applied() []script.Migration  { return c.Next.Migrations[c.has:
 
 // HasWork reports whether Run calls a function of a migration.
 func (c *Change) HasWork() bool {
+	hasFunctions := func(m script.Migration) bool { return m.Migrates || len(m.Converts) > 0 }
 	return slices.ContainsFunc(slices.Concat(c.reversed(), c.applied()), hasFunctions)
 }
-
-func hasFunctions(m script.Migration) bool { return m.Migrates || len(m.Converts) > 0 }
 
 // bound applies the bound of the entry to the calls of s, until restore is called.
 func (c *Change) bound(s *script.Script) (_ current.MigrationBound, restore func()) {

@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // dropCollections deletes the collections that a push drops, and refuses to lose data that no
@@ -24,6 +25,11 @@ func (c *Change) dropCollections() *core.Failure {
 			return f
 		}
 		discards = append(discards, m.Discards...)
+	}
+	for _, x := range c.Next.Collections {
+		if f := c.checkExpiry(&x, discards); f != nil {
+			return f
+		}
 	}
 	for number := range c.Old.Collections {
 		if f := c.checkKept(number, discards); f != nil {
@@ -40,6 +46,10 @@ func (c *Change) dropCollections() *core.Failure {
 				of), fmt.Sprintf("first push a version without it, with discards = { %q }", of))
 		}
 		isDropped := of != "" && !isDeclared && !c.IsRollback && (wasDeclared || discards.Has(of))
+		if isDropped && c.writes != nil && name == of && live.Len(at) > 0 && discards.Has(of) {
+			rows := int64(live.Len(at))
+			c.writes.Add(names.CollectionWrites{By: "discards", Collection: of, Rows: rows, Deleted: rows})
+		}
 		if isDropped || isStale || isDeclared && !wasDeclared && name == of+script.Written {
 			script.Walk(live, at, func(p state.Pair) { c.space.Set(at, script.Raw(p.Key), nil) })
 		}
@@ -47,40 +57,48 @@ func (c *Change) dropCollections() *core.Failure {
 	return nil
 }
 
-// checkDropped refuses a migration without functions if the next script declares data that it
-// discards. Only a version without the declaration deletes that data, so a machine that has skipped
-// that version would keep rows of an earlier form.
+// checkDropped refuses a migration that discards data which its functions do not use, and which the
+// next script declares. Only a version without the declaration deletes that data, so a machine that
+// has skipped that version would keep rows of an earlier form.
 func (c *Change) checkDropped(m script.Migration) *core.Failure {
-	if hasFunctions(m) {
-		return nil
-	}
-	declared := c.Next.Names()
+	s := c.Next
+	uses := func(number int) bool { return slices.Contains(m.Collections, s.Collections[number].Name) }
 	for at, name := range c.space.Names() {
-		if slices.Contains(m.Discards, name) && slices.Contains(declared, name) &&
-			name != script.OutboxName && c.space.Live().Len(at) > 0 {
+		of, _, _ := strings.Cut(name, script.CompanionMark)
+		number := s.Number(of)
+		if number < 0 || !slices.Contains(m.Discards, name) || !slices.Contains(s.Names(), name) {
+			continue
+		}
+		owner := s.Collections[number].Of - 1
+		isUsed := m.Since != 0 || uses(number) || owner >= 0 && uses(owner)
+		if !isUsed && c.space.Live().Len(at) > 0 {
 			return refuse(fmt.Sprintf("migration '%s' discards '%s', but version %d declares it", m.Name,
-				name, c.Next.Version), "first push a version with that migration, and without the declaration")
+				name, s.Version), "first push a version with that migration, and without the declaration")
 		}
 	}
 	return nil
 }
 
-// checkKept refuses to drop a running collection that has data, or its times of expiry.
+// checkExpiry refuses to forget the times of expiry of a map, also of one that is hidden.
+func (c *Change) checkExpiry(x *script.Collection, discards script.Discards) *core.Failure {
+	name, live := x.Name+script.ExpiryTimes, c.space.Live()
+	at := slices.Index(live.Names(), name)
+	if x.Expires || at < 0 || live.Len(at) == 0 || discards.Has(name) {
+		return nil
+	}
+	way := fmt.Sprintf("keep expires, or add a migration with discards = { %q }", name)
+	if c.IsRollback {
+		way = "push a mended version, or add --discard " + name
+	}
+	return refuse(fmt.Sprintf("version %d declares '%s' without expires, so %s would never expire",
+		c.Next.Version, x.Name, english.Plural(live.Len(at), "row", "")), way)
+}
+
+// checkKept refuses to drop a running collection that has data.
 func (c *Change) checkKept(number int, discards script.Discards) *core.Failure {
 	was, live, version := &c.Old.Collections[number], c.space.Live(), c.Next.Version
-	next := c.Next.Number(was.Name)
-	if next >= 0 {
-		at, _ := c.Old.Companion(number, script.ExpiryTimes)
-		name := was.Name + script.ExpiryTimes
-		if !was.Expires || c.Next.Collections[next].Expires || live.Len(at) == 0 || discards.Has(name) {
-			return nil
-		}
-		way := fmt.Sprintf("keep expires, or add a migration with discards = { %q }", name)
-		if c.IsRollback {
-			way = "push a mended version, or add --discard " + name
-		}
-		return refuse(fmt.Sprintf("version %d declares '%s' without expires, so %s would never expire",
-			version, was.Name, english.Plural(live.Len(at), "row", "")), way)
+	if c.Next.Number(was.Name) >= 0 {
+		return nil
 	}
 	val, _ := live.Get(number, c.Old.Single)
 	has := "a value"
@@ -93,5 +111,6 @@ func (c *Change) checkKept(number int, discards script.Discards) *core.Failure {
 		has = english.Plural(live.Len(number), "row", "")
 	}
 	return refuse(fmt.Sprintf("version %d does not declare '%s', which has %s", version, was.Name,
-		has), fmt.Sprintf("declare it, or add a migration with discards = { %q }", was.Name))
+		has), fmt.Sprintf("declare it, or add a migration with discards = { %q }, which deletes it",
+		was.Name))
 }

@@ -135,7 +135,14 @@ func commonPart(earlier, later *script.Script) (inEarlier, inLater int) {
 func checkGap(earlier, later *script.Script) *core.Failure {
 	lo, hi, list := earlier.Version+1, later.Version-1, later.Migrations
 	isListed := len(list) > 0 && list[0].Since != 0 && list[0].Since <= earlier.Version
-	if earlier.Rules.Migrations || lo > hi || isListed {
+	switch {
+	case earlier.Rules.Migrations || isListed:
+		return nil
+	case lo > hi && earlier.HasOldFields(): // their work may have moved into the list
+		return refuse(fmt.Sprintf("version %d is from before migrations, and the list does not say "+
+			"which work its migrate or convert has done", earlier.Version), fmt.Sprintf(`begin it with { name = "start", `+
+			"since = %d }, and leave out the work of that version, or it runs again", earlier.Version))
+	case lo > hi:
 		return nil
 	}
 	versions := fmt.Sprintf("versions %d to %d", lo, hi)

@@ -167,8 +167,11 @@ func (t *tally) refusal() *core.Failure {
 	case isWhole:
 		what = rows + " in '" + name + "'"
 	}
-	if t.first.IsAddition() && !t.p.IsBack {
+	switch {
+	case t.first.IsAddition() && !t.p.IsBack:
 		return t.p.refuseLeft(what)
+	case t.first.IsAddition():
+		what = "a deletion: a later push would add " + what
 	}
 	return t.p.refuseLoss(name, what+"; "+t.example)
 }

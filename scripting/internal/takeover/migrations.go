@@ -190,6 +190,11 @@ func (p *pass) addedToEmptyMachine() string {
 	fx.UseLargeLimits(true)
 	fx.Begin(p.e.Index)
 	script.Reseed(space, ZeroSeed())
+	for number, c := range p.s.Collections {
+		if c.Single && p.Old.Number(c.Name) < 0 { // as in the real run
+			space.Set(number, p.s.Single, nil)
+		}
+	}
 	_, restore := p.bound(p.s)
 	defer restore()
 	if p.call(script.Migrate, space, fx) != nil {

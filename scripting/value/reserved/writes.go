@@ -25,7 +25,7 @@ type Writes []CollectionWrites
 
 // CollectionWrites is what one function does to the rows of a collection.
 type CollectionWrites struct {
-	By         string `json:"by"` // convert, migrate, rollback or revert
+	By         string `json:"by"` // convert, migrate, rollback, revert or discards
 	Collection string `json:"collection"`
 
 	Rows    int64 `json:"rows"` // that were compared

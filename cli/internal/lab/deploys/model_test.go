@@ -87,7 +87,8 @@ func between(earlier, later *release) ([]migration, []cause) {
 	if old < 0 {
 		old = len(later.list())
 	}
-	if earlier.isOld && old == 0 && later.version != earlier.version+1 {
+	needsSince := later.version != earlier.version+1 || oldFields[earlier.version] != ""
+	if earlier.isOld && old == 0 && needsSince {
 		return nil, []cause{unknownWork}
 	}
 	return later.list()[old+len(has):], nil

@@ -33,8 +33,8 @@ var deploys = []Mutant{
 		Name: "ledger: a push skips the unknown work of older versions",
 		File: "scripting/internal/takeover/lists.go", Package: ledgerSim,
 		Test: "TestDeploysAgainstAModel",
-		Old:  "lo > hi || isListed {",
-		New:  "lo > hi || isListed || true {",
+		Old:  "earlier.Rules.Migrations || isListed:",
+		New:  "earlier.Rules.Migrations || isListed || true:",
 	}, {
 		Name: "ledger: the version that since names lacks that work",
 		File: "scripting/internal/takeover/lists.go", Package: ledgerSim,
@@ -105,7 +105,7 @@ var deploys = []Mutant{
 		Name: "ledger: a push drops the expiry of rows",
 		File: "scripting/internal/takeover/dropped.go", Package: behaviour,
 		Test: "TestCollectionWithDataStaysDeclared",
-		Old:  "if !was.Expires ||",
+		Old:  "if x.Expires ||",
 		New:  "if true ||",
 	}, {
 		Name: "ledger: a discarded collection is only hidden",
