@@ -292,13 +292,14 @@ func TestHiddenMapKeepsItsTimesOfExpiry(t *testing.T) {
 
 func TestMigrationMakesNoDataOfItsOwn(t *testing.T) {
 	const counted = orderMaps + ` local last = state.value("last", 0)`
+	const withFee = counted + ` local fee = state.value("fee", 1)`
 	l := bookedWith(t, booked(1, counted), NewestLanguage, 3)
 	for body, want := range map[string]string{
 		"if fee:get() == nil then other:set(1, 1) end": "rows",
 		"other:set(last:get() + 1, 1)":                 "rows",
 		`timer.at(1, "ring")`:                          "timers",
 	} {
-		l.wantDeploy("migration 'm' adds "+want+" to an empty machine", 2, counted,
+		l.wantDeploy("migration 'm' adds "+want+" to an empty machine", 2, withFee,
 			`{ name = "m", rollback = false, migrate = function() `+body+" end }")
 	}
 }
