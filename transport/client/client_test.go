@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/transport/api/native"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )

@@ -110,13 +110,13 @@ func TestInvalidTransportsNameFlags(t *testing.T) {
 			"listen on 0.0.0.0:9001; each needs its own port" + listAll},
 		{"tcp,grpc", "grpc://a:1,grpc://b:1", "", "", "--listen: transport grpc cannot listen on " +
 			"both a:1 and b:1; choose one"},
-		{"tcp,grpc", "http://a:1", "", "", "--listen: transport http of http://a:1 is not running; " +
+		{"tcp,grpc", "quic://a:1", "", "", "--listen: transport quic of quic://a:1 is not running; " +
 			"running: tcp, grpc"},
 		{"tcp,grpc", "grpc://a", "", "", `--listen: "grpc://a" is not host:port`},
 		{"tcp", "://a:1", "", "", `--listen: "://a:1" is not host:port`},
-		{"tcp", "", "grpc://a:1", "", "--advertise: transport grpc of grpc://a:1 is not running; " +
+		{"tcp", "", "quic://a:1", "", "--advertise: transport quic of quic://a:1 is not running; " +
 			"running: tcp"},
-		{"tcp", "", "", "grpc://b:2", "--peers: transport grpc of grpc://b:2 is not running; " +
+		{"tcp", "", "", "quic://b:2", "--peers: transport quic of quic://b:2 is not running; " +
 			"running: tcp"},
 	} {
 		config := server.Config{ID: 1, Listen: c.listen, Advertise: c.advertise}

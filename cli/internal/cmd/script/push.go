@@ -70,10 +70,10 @@ func pushCommand(env connect.Env) *cli.Command {
 		Flags: slices.Concat(shared, []cli.Flag{&cli.BoolFlag{
 			Name: "wait", Usage: "wait until all rows are converted, and show the progress",
 		}, &cli.BoolFlag{
-			Name: "strict", DisableDefaultText: true,
+			Name: "strict", Category: "checks", DisableDefaultText: true,
 			Usage: "refuse a script for which tidelock check has a warning",
 		}, &cli.StringFlag{
-			Name:  "assume",
+			Name: "assume", Category: "checks",
 			Usage: "state that the data has had the migrations of FILE up to `NAME`; empties the history",
 		}, replayFlag(), source.FromFlag()}, rolloutFlags()),
 		Action: func(c *cli.Context) error {
