@@ -163,7 +163,15 @@ func (s *scripted) awaitReady() {
 // stopIfReworded ends a released script that cannot take a value from a message any more.
 func stopIfReworded(pattern string) {
 	if isReleased() && wording.IsIn(pattern) {
-		printCheck(false, "the rest", "it takes a value from the reworded "+pattern)
-		panic(reworded{})
+		stopReleased("it takes a value from the reworded " + pattern)
 	}
+}
+
+// timedOut is the exit code of the program timeout if it has ended its command.
+const timedOut = 124
+
+// stopReleased ends a released script.
+func stopReleased(why string) {
+	printCheck(false, "the rest", why)
+	panic(reworded{})
 }

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -158,7 +159,14 @@ func (s *scripted) node(ts *testscript.TestScript, verb string, args []string) {
 func (s *scripted) exits(ts *testscript.TestScript, _ bool, args []string) {
 	want, err := strconv.Atoi(args[0])
 	ts.Check(err)
-	if got := codeOf(ts, ts.Exec(args[1], args[2:]...)); got != want {
+	if isReleased() && args[1] == "raft-node" {
+		args = slices.Insert(args, 1, "timeout", "20")
+	}
+	got := codeOf(ts, ts.Exec(args[1], args[2:]...))
+	if args[1] == "timeout" && got == timedOut {
+		stopReleased("a node starts where the release has refused")
+	}
+	if got != want {
 		ts.Fatalf("%s ended with code %d, want %d", strings.Join(args[1:], " "), got, want)
 	}
 }
