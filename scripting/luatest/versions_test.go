@@ -43,7 +43,8 @@ func TestCallsAndVersionsInTests(t *testing.T) {
 		`t.start("v1.lua") t.push() t.call("fill", 1, 1)
 		 t.rollback("rows.w") print("back")`: "back",
 		`t.rollback(1)`: "want fields or collections",
-		`t.start("old.lua") t.call("fill", 1, 1) t.push() print(t.query("get", 1).w)`: "2",
+		`t.start("old.lua") t.call("fill", 1, 1)
+		 t.push("since.lua") print(t.query("get", 1).w)`: "2",
 		`t.start("v1.lua") t.call("fill", 10001, 1) t.push() t.equal(t.query("get", 10001).w, 2)
 		 t.check(t.step()) t.restore() t.push("v3.lua") print(t.query("get", 10001).w)`: "20",
 	} {
@@ -51,6 +52,8 @@ func TestCallsAndVersionsInTests(t *testing.T) {
 		for name, text := range map[string]string{
 			"v1.lua": fmt.Sprintf(versioned, 1, ""), "m.lua": fmt.Sprintf(versioned, 2, converts),
 			"old.lua": fmt.Sprintf(versioned, 1, "migrate = function() end,"),
+			"since.lua": fmt.Sprintf(versioned, 2,
+				strings.Replace(converts, "{", `{ { name = "start", since = 1 },`, 1)),
 			"v3.lua": fmt.Sprintf(versioned, 3, strings.TrimSuffix(converts, " },")+`, { name = "ten",
 			  rollback = false, discards = { "rows.w" },
 			  convert = { rows = function(r) r.w = r.w * 10 return r end } } },`),

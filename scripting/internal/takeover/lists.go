@@ -140,8 +140,9 @@ func checkGap(earlier, later *script.Script) *core.Failure {
 		return nil
 	case lo > hi && earlier.HasOldFields(): // their work may have moved into the list
 		return refuse(fmt.Sprintf("version %d is from before migrations, and the list does not say "+
-			"which work its migrate or convert has done", earlier.Version), fmt.Sprintf(`begin it with { name = "start", `+
-			"since = %d }, and leave out the work of that version, or it runs again", earlier.Version))
+			"which work its migrate or convert has done", earlier.Version),
+			fmt.Sprintf(`begin it with { name = "start", since = %d }, and leave out the work of that `+
+				"version, or it runs again", earlier.Version))
 	case lo > hi:
 		return nil
 	}
