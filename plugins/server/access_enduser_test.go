@@ -116,6 +116,7 @@ func bearer(token string, more ...string) []string {
 
 func TestEndUsersHaveTheirOwnNamesClaimsAndKeys(t *testing.T) {
 	n, count := startIssuing(t, endUserScript), 0
+	secrets := []string{"padding"} // and the start of each part of a token
 	for _, address := range []string{n.Addr(), n.gateway("")} {
 		for _, subject := range []string{"ann", "admin", strings.Repeat("s", access.MaxSubject)} {
 			token, me := n.token("sub", subject), "app:"+subject+" of acme"
@@ -126,6 +127,9 @@ func TestEndUsersHaveTheirOwnNamesClaimsAndKeys(t *testing.T) {
 					fmt.Sprint(me, " ", count))
 			}
 			renewed := n.issuer.Token(n.key, map[string]any{"sub": subject, "tenant": "acme"})
+			for part := range strings.SplitSeq(token+"."+renewed, ".") {
+				secrets = append(secrets, part[:16]) // less would match a salt by chance
+			}
 			again := bearer(renewed, api.KeyName, address)
 			wantBody(t, n.request(address, "POST /v1/commands/visit", again...), fmt.Sprint(me, " ", count))
 		}
@@ -138,9 +142,13 @@ func TestEndUsersHaveTheirOwnNamesClaimsAndKeys(t *testing.T) {
 	for _, e := range page.Entries {
 		log.Write(e.Data)
 	}
-	if text := log.String(); !strings.Contains(text, `{"tenant":"acme"}`) ||
-		strings.Contains(text, "eyJ") || strings.Contains(text, "padding") {
-		t.Error("the log lacks the claims to keep, or has more of a token")
+	if !strings.Contains(log.String(), `{"tenant":"acme"}`) {
+		t.Errorf("the log lacks the claims to keep: %q", &log)
+	}
+	for _, secret := range secrets {
+		if strings.Contains(log.String(), secret) {
+			t.Errorf("the log has %s of a token: %q", secret, &log)
+		}
 	}
 }
 
