@@ -130,9 +130,12 @@ local v = {}
 ---@return tidelock.V
 function v:get() end
 
---- Replaces the value.
+--- Replaces the value. It fails for `nil`.
 ---@param value tidelock.V
 function v:set(value) end
+
+--- Deletes the value, so that `get` returns `nil`.
+function v:delete() end
 
 -- # Maps
 --

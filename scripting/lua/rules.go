@@ -170,8 +170,8 @@ type Rules struct {
 	KeptFields bool
 
 	// WrittenNils fails a call that has nil in a prefix, as a bound of the method remove, or as the
-	// value of a row, and defines the option all of remove. Otherwise nil selects all rows, or
-	// deletes the row.
+	// value of a row or a state.value. It defines the option all of remove, and the method delete of
+	// a state.value. Otherwise nil selects all rows, or deletes.
 	WrittenNils bool
 
 	// FailingReturns fails a command that returns nil or false with a message. Otherwise the message

@@ -131,6 +131,7 @@ return { name = "single", version = 1, commands = { run = function()
   return result
 end } }
 -- want: [6,"a",true,false,true]
+-- 13 fails: error: to delete the value, call delete()
 ----
 -- tables made while the script loads can be read, copied into state, and returned
 local defaults = {limits = {low = 1, high = 9}, names = {"x", "y", "z"}}

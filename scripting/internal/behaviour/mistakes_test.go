@@ -64,6 +64,9 @@ func TestNilNeverWidensOrDeletes(t *testing.T) {
 		{`m:set(1, json.null)`, noValue, "2"},
 		{`m:set_all { json.null }`, noValue, "2"},
 		{`inner:of(1):set("a", missing)`, noValue, "3"},
+		{`v:set(missing)`, "to delete the value, call delete()", "3"},
+		{`v:set()`, "to delete the value, call delete()", "3"},
+		{`v:set(json.null)`, "to delete the value, call delete()", "3"},
 	} {
 		got, rows := runOnOrders(t, NewestLanguage, `m:set(4, { shop = "x" }) `+c.body)
 		if !strings.Contains(got, "x.lua:8:") || !strings.Contains(got, c.want) || rows != "3" {
@@ -90,7 +93,7 @@ func TestAbsentBoundsOfReadsAndExplicitRemovalsAreLegal(t *testing.T) {
 
 		`return m:remove { all = true }`: "3",
 		`return m:remove { limit = 2 }`:  "2",
-		`v:set(missing) return v:get()`:  "<nil>",
+		`v:delete() return v:get()`:      "<nil>",
 	} {
 		if got, _ := runOnOrders(t, NewestLanguage, body); got != want {
 			t.Errorf("%s: got %s, want %s", body, got, want)

@@ -547,15 +547,16 @@ func (s *interpreter) pageAfterWrites(
 }
 
 func (s *interpreter) valueMethods() map[string]lua.Native {
-	return map[string]lua.Native{
+	methods := map[string]lua.Native{
 		"get": func(f *lua.Frame, args []lua.Value) []lua.Value {
 			number := s.self(f, args)
 			val, _ := s.View.Get(number, s.Single)
 			return f.Give(s.stored(f, number, val))
 		},
 		"set": func(f *lua.Frame, args []lua.Value) []lua.Value {
-			number := s.self(f, args)
-			if v := lua.Arg(args, 1); v.IsNil() {
+			number, v := s.self(f, args), lua.Arg(args, 1)
+			s.checkStored(f, number, v, "set")
+			if v.IsNil() {
 				s.write(f, number, s.Single, nil)
 			} else {
 				s.write(f, number, s.Single, s.encodedRow(f, number, v))
@@ -563,4 +564,11 @@ func (s *interpreter) valueMethods() map[string]lua.Native {
 			return nil
 		},
 	}
+	if s.Rules.WrittenNils {
+		methods["delete"] = func(f *lua.Frame, args []lua.Value) []lua.Value {
+			s.write(f, s.self(f, args), s.Single, nil)
+			return nil
+		}
+	}
+	return methods
 }

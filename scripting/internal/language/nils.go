@@ -54,10 +54,14 @@ func (s *interpreter) checkPrefix(f *lua.Frame, t *lua.Table, x *script.Index, m
 	}
 }
 
-// checkStored raises an error if the value of a row is nil or null, which would delete the row.
+// checkStored raises an error if a row or a state.value is set to nil or null, and so deleted.
 func (s *interpreter) checkStored(f *lua.Frame, number int, v lua.Value, method string) {
-	if (v.IsNil() || v == s.null) && s.Rules.WrittenNils {
-		f.Raisef("%s: the value for '%s' is nil or null; to delete the row, call delete(key)", method,
-			s.Collections[number].Name)
+	if !s.Rules.WrittenNils || !v.IsNil() && v != s.null {
+		return
 	}
+	c, advice := &s.Collections[number], "to delete the row, call delete(key)"
+	if c.Single {
+		advice = "to delete the value, call delete()"
+	}
+	f.Raisef("%s: the value for '%s' is nil or null; %s", method, c.Name, advice)
 }

@@ -74,7 +74,7 @@ var parameters = map[string]string{
 	"map:remove": "options", "map:remove_value": "v, options", "map:rename": "from, to",
 	"map:scan": "cursor, limit", "map:set": "key, value", "map:set_all": "items",
 
-	"value:get": "", "value:set": "value",
+	"value:delete": "", "value:get": "", "value:set": "value",
 	"random:bytes": "n", "random:integer": "least, most", "random:token": "",
 	"service:call": "body, callback, ...", "service:request": "options, callback, ...",
 }

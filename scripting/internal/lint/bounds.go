@@ -17,9 +17,13 @@ func (w *flow) checkNils(c *call) {
 	whole := claim{c.in.tree, c.expr, "nil" + strconv.Itoa(len(c.args))} // as in checkCount
 	switch name := c.name(); {
 	case name == "map:set" && len(c.args) == 2 && !isMulti(c.arg(1)):
-		w.reject(whole, "written-nil", "set fails without a value; to delete the row, call delete(key)")
+		w.reject(whole, "written-nil", "set fails without a value; %s", c.howToDelete())
 	case name == "map:set":
 		w.checkStored(c, whole, c.arg(2))
+	case name == "value:set" && len(c.args) == 1 && !isMulti(c.args[0]):
+		w.reject(whole, "written-nil", "set fails without a value; %s", c.howToDelete())
+	case name == "value:set":
+		w.checkStored(c, whole, c.arg(1))
 	case name == "map:remove" && isUnbounded(c):
 		w.reject(whole, "unbounded-remove", "remove fails without a bound; to delete every row, write "+
 			"remove { all = true }")
@@ -38,10 +42,17 @@ func (w *flow) checkNils(c *call) {
 	}
 }
 
-// checkStored judges the value of a row.
+// howToDelete returns the advice for a call that stores nil.
+func (c *call) howToDelete() string {
+	if c.name() == "value:set" {
+		return "to delete the value, call delete()"
+	}
+	return "to delete the row, call delete(key)"
+}
+
+// checkStored judges the value of a row or a state.value.
 func (w *flow) checkStored(c *call, at claim, value ast.Expr) {
-	const advice = "to delete the row, call delete(key)"
-	method := c.builtin.ShortName()
+	method, advice := c.builtin.ShortName(), c.howToDelete()
 	if name := c.in.global(c.in.soleValue(value)); name == "json.null" || name == "cjson.null" {
 		w.reject(at, "written-nil", "%s fails if the value is %s; %s", method, name, advice)
 	} else if !w.checkNil(at, value, method+" fails if the value is nil", advice) {

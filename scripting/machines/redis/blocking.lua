@@ -350,7 +350,7 @@ function db.internal.attend_blocked() exempt(attend) end
 
 function db.internal.serve_late()
   exempt(serve)
-  serving:set(nil)
+  serving:delete()
 end
 
 -- check_served gives up on the queues that serve_late could not serve within the limits. Their
@@ -363,7 +363,7 @@ function db.internal.check_served()
       finish(row[2][1], tickets:get(row[2][1]), woken)
     end
   end
-  serving:set(nil)
+  serving:delete()
   ready:remove(room.ALL)
   waiters.arm()
 end
@@ -374,7 +374,7 @@ function blocking.clear()
   for _, row in ipairs(rows) do wake(row[2], woken) end
   abandon_all(rows, math.huge)
   for _, map in ipairs { ready, holders, mortal } do map:remove(room.ALL) end
-  serving:set(nil)
+  serving:delete()
   waiters.arm()
   scope(0)
 end

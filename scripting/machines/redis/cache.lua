@@ -76,7 +76,7 @@ end
 
 local function forget_places()
   places:remove(room.ALL)
-  added:set(nil)
+  added:delete()
 end
 
 -- find_places takes over from version 4, which dropped scripts in the order of the queue alone.
@@ -91,7 +91,7 @@ end
 function cache.flush()
   forget_places()
   for _, map in ipairs { loaded, cached, queue } do map:remove(room.ALL) end
-  bytes:set(nil)
+  bytes:delete()
 end
 
 return cache

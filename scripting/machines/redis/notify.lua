@@ -68,7 +68,7 @@ end
 function notify.forget(range) due:remove(range) end
 
 function notify.report_expired()
-  alarm:set(nil)
+  alarm:delete()
   for _, row in ipairs(due:range { by = "at", to = ctx.time(), limit = MAX_REPORTED }) do
     settle(setting:get() or "", row[1], row[2])
   end
@@ -85,7 +85,7 @@ function notify.set(letters)
   letters = has(letters, "A") and letters .. ALL or letters
   local flags = ORDER:gsub(".", function(letter) return has(letters, letter) and letter or "" end)
   if not has(setting:get() or "", "x") then since:set(ctx.index()) end
-  setting:set(flags ~= "" and flags or nil)
+  if flags == "" then setting:delete() else setting:set(flags) end
   return { ok = "OK" }
 end
 

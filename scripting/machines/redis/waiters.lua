@@ -66,11 +66,11 @@ function waiters.arm()
   end
   if at == (old and old.at) then return end
   if old then timer.cancel(old.id) end
-  alarm:set(at and { id = exempt(attend_at, at), at = at })
+  if at then alarm:set { id = exempt(attend_at, at), at = at } else alarm:delete() end
 end
 
 -- disarm is called when the timer has fired.
-function waiters.disarm() alarm:set(nil) end
+function waiters.disarm() alarm:delete() end
 
 -- mark notes that a queue has to be served.
 function waiters.mark(queue)

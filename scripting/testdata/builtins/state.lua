@@ -88,6 +88,4 @@ kv:get("nan"), 1 / kv:get("zero")                      --: nan, inf
 seven:get()                                            --: 7
 seven:set({8})                                         --:
 seven:get()                                            --: {8}
-seven:set(nil)                                         --:
-seven:get()                                            --: nil
 seven:len()                                            --: error: state.value 'seven' has no method 'len'; v:get() reads it  --5: error: there is no method 'len'

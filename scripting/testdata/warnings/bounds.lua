@@ -9,8 +9,13 @@ return { name = "bounds", version = 1, commands = { all = function(text, list)
   m:set(1, json.null) -- want written-nil
   m:set(1, text and 1 or nil) -- want written-nil
   m:set_all { a = 1, b = json.null } -- want written-nil
-  clear(v)
-  v:set(nil)
+  v:set(nil) -- want written-nil
+  v:set() -- want written-nil
+  v:set(json.null) -- want written-nil
+  v:set(text and 1 or nil) -- want written-nil
+  v:set(false)
+  v:delete()
+  clear(list, 1)
   m:set(unpack(list))
   list:set(1, nil)
   local untested, tested = text and 1 or nil, text and 1 or nil
