@@ -84,6 +84,7 @@ func (m *Machine) change(e *core.Entry, name string, a *requests.Arguments) (cor
 		st.Effects.Rollback(0)
 		return core.Result{Failure: failure}, m.reloadBroken(e.Index)
 	}
+	c.Target.Highest = c.Highest()
 	if err := m.adopt(e, c.Target, c.Next, c.History()); err != nil {
 		return core.Result{}, err
 	}

@@ -42,7 +42,9 @@ func (t tapped) Language() uint32 {
 }
 
 func (t tapped) Migrate(s *script.Script, e *core.Entry) (*state.Space, *core.Failure) {
-	space, f := t.migrate(t.changeTo(s, t.m.state.Writer), e)
+	c := t.changeTo(s, t.m.state.Writer)
+	c.MaySkip = true
+	space, f := t.migrate(c, e)
 	if f == nil {
 		space.Commit()
 	}

@@ -367,6 +367,25 @@ func TestMachineOfOlderLanguageGetsALedger(t *testing.T) {
 	l.wantDeploy("OK [double]", 4, orderMaps, doubling)
 }
 
+func TestPushWithoutAListSkipsOnlyVersionsThatHaveRun(t *testing.T) {
+	l := bookedWith(t, booked(1, orderMaps), NewestLanguage, 3)
+	l.wantDeploy("this machine has never run version 2, and version 3 has no list of migrations\n"+
+		"  list each change of the data since version 1; if there is none, add migrations = {}",
+		3, orderMaps)
+	l.wantDeploy("OK []", 2, orderMaps)
+	l.wantDeploy("OK []", 3, orderMaps)
+	l.want(rollbackOf(t, l.Machine), "{")
+	l.want(rollbackOf(t, l.Machine), "{")
+	l.restart()
+	l.wantDeploy("OK []", 2, orderMaps)
+	l.wantDeploy("has never run versions 4 to 5", 6, orderMaps)
+	l.wantDeploy("OK []", 4, orderMaps)
+	l.wantDeploy("OK []", 10, orderMaps, "")
+	l.wantDeploy("OK []", 20, orderMaps)
+	l.wantDeploy("OK [double]", 30, orderMaps, doubling)
+	l.wantOrders(2, 4, 6)
+}
+
 func TestOldFieldsEndAtLevel10(t *testing.T) {
 	old := func(version int) Source {
 		src := booked(version, orderMaps)

@@ -19,6 +19,7 @@ const Magic = "TLOCKLUA"
 
 const (
 	librariesFollow = 1 << 31 // in a version of the language: the script has libraries
+	highestFollows  = 1 << 31 // in the count of scripts: Script.Highest is not zero
 	maxLibraryList  = 8 << 10 // bytes
 )
 
@@ -26,8 +27,9 @@ const (
 //
 //	0   "TLOCKLUA"
 //	8   version of the language   4 bytes, little endian, as all below: the newest of the scripts
-//	12  count of scripts          4, at most 1 + MaxPast; zero: there is none yet
-//	    for each, the one that runs first, then back in time
+//	12  count of scripts          4, at most 1 + MaxPast; zero: none yet; plus highestFollows
+//	    Script.Highest            4, only with highestFollows
+//	    for each script, the one that runs first, then back in time
 //	      index                   8, of the entry that installed it
 //	      version                 4
 //	      version of the language 4, only if the newest is not OldestLanguage; plus librariesFollow
@@ -46,7 +48,12 @@ func (i *Script) appendHead(dst []byte) []byte {
 		newest = max(newest, e.Language)
 	}
 	dst = binary.LittleEndian.AppendUint32(append(dst, Magic...), newest)
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(all)))
+	if i.Highest == 0 {
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(all)))
+	} else {
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(all))|highestFollows)
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(i.Highest))
+	}
 	for _, e := range all {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(e.Index))
 		dst = binary.LittleEndian.AppendUint32(dst, uint32(e.Version))
@@ -75,16 +82,23 @@ func ReadHead(
 		return nil, nil, err
 	}
 	language := binary.LittleEndian.Uint32(fixed[len(Magic):])
-	count := binary.LittleEndian.Uint32(fixed[len(Magic)+4:])
+	marked := binary.LittleEndian.Uint32(fixed[len(Magic)+4:])
+	count := marked &^ highestFollows
 	switch {
 	case string(fixed[:len(Magic)]) != Magic:
 		return nil, nil, fmt.Errorf("restore: %w: it does not begin with %s", core.ErrCorrupt, Magic)
 	case !KnowsLanguage(language):
 		return nil, nil, fmt.Errorf("restore: %w", LanguageError(language))
-	case count > 1+MaxPast:
+	case count > 1+MaxPast, marked == highestFollows:
 		return nil, nil, fmt.Errorf("restore: %w: %d scripts", core.ErrCorrupt, count)
 	case count == 0:
 		return None(readers), Blank(OldestLanguage), nil
+	}
+	var highest [4]byte
+	if marked != count {
+		if err := readFull(in, highest[:]); err != nil {
+			return nil, nil, err
+		}
 	}
 	all, size := make([]Past, count), 0
 	for i := range all {
@@ -104,6 +118,7 @@ func ReadHead(
 		return nil, nil, fmt.Errorf("restore: %w: its script cannot run: %w", core.ErrCorrupt,
 			cmp.Or(err, errors.New("wrong version, or too much history")))
 	}
+	next.Highest = int(binary.LittleEndian.Uint32(highest[:]))
 	return next.InstallAt(all[0].Index, all[1:]), s, nil
 }
 

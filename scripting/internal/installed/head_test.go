@@ -17,6 +17,11 @@ func TestHeadOfSnapshotIsAsDrawn(t *testing.T) {
 	if got := string(next.InstallAt(0x0102030405060708, past).Head); got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
+	next.Highest = 0x0405
+	marked := want[:12] + "\x02\x00\x00\x80\x05\x04\x00\x00" + want[16:]
+	if got := string(next.InstallAt(0x0102030405060708, past).Head); got != marked {
+		t.Errorf("after a rollback: got %q\nwant %q", got, marked)
+	}
 	none := &Script{}
 	if got := string(none.InstallAt(0, nil).Head); got != want[:12]+"\x00\x00\x00\x00" {
 		t.Errorf("without a script: got %q", got)

@@ -112,7 +112,7 @@ func (i *Script) WithOldest(oldest *Script) (*Script, *core.Failure) {
 	same := &Script{
 		Identity: i.Identity, Text: i.Text, Services: i.Services, Routes: i.Routes, Draws: i.Draws,
 		Links: i.Links, program: i.program, types: i.types, typed: i.typed, results: i.results,
-		rows: i.rows, readers: i.readers,
+		rows: i.rows, readers: i.readers, Highest: i.Highest,
 	}
 	return same.InstallAt(i.Index, past), nil
 }

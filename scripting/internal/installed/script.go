@@ -74,6 +74,7 @@ type Script struct {
 	Draws    bool              // see script.Script.Draws
 	Links    *Links            // nil: it has only built-in libraries
 	Previous []Past            // versions that a rollback can return to, newest first
+	Highest  int               // the highest version that was rolled back; zero: none above Version
 	Label    string            // the Identity as text
 	Head     []byte            // the beginning of snapshots; see appendHead
 	Digest   uint64            // the digest of Head

@@ -37,6 +37,7 @@ func (m *migration) functions() []lua.Value {
 // migrations reads the field migrations. The version has been read.
 func (d *definition) migrations(v lua.Value) {
 	s, problems := d.s, len(d.problems)
+	s.HasList = true
 	for i, v := range d.list("migrations", v, maxMigrations) {
 		r := migrationReader{definition: d, what: fmt.Sprintf("migrations[%d]", i+1)}
 		switch {

@@ -47,6 +47,7 @@ type Script struct {
 	Stores, StoresAll map[string]*Store    // commands that only set items
 
 	Migrations []Migration // with lua.Rules.Migrations
+	HasList    bool        // it has the field migrations, which may be empty
 	Migrator   Migrator    // runs them
 	Unapplied  int         // the last so many are yet to come for the running function
 

@@ -36,6 +36,10 @@ type Change struct {
 	// HasNoLedger makes a query predict TakeState for scripts without the old fields.
 	HasNoLedger bool
 
+	// MaySkip lets a script without a list skip versions. It is for the copy of an earlier state, on
+	// which today's script explains an entry.
+	MaySkip bool
+
 	keeps, has int // Run reverses Old.Migrations[keeps:], and applies Next.Migrations[has:]
 
 	e     *core.Entry
@@ -179,6 +183,15 @@ func (c *Change) History() []installed.Past {
 		isLater := func(p installed.Past) bool { return p.Version >= c.Target.Version }
 		return slices.DeleteFunc(slices.Clone(past), isLater)
 	}
+}
+
+// Highest returns installed.Script.Highest for the next script.
+func (c *Change) Highest() int {
+	highest := max(c.Running.Version, c.Running.Highest)
+	if highest <= c.Next.Version || c.Next.IsFirst || !c.Next.Rules.Migrations {
+		return 0
+	}
+	return highest
 }
 
 // placeInHistory returns the position of the next script in the history, or -1.

@@ -60,7 +60,7 @@ func (c *Change) resolvePush(v *state.View) *core.Failure {
 		return refuse(fmt.Sprintf("a rollback has left the migrate of version %d in this data", version),
 			"check the rows, and push with --assume NAME")
 	}
-	if f := checkGap(c.Old, c.Next); f != nil {
+	if f := c.checkSkipped(); f != nil {
 		return f
 	}
 	c.keeps, c.has = commonPart(c.Old, c.Next)
@@ -131,6 +131,23 @@ func commonPart(earlier, later *script.Script) (inEarlier, inLater int) {
 	return inEarlier, inLater
 }
 
+// checkSkipped refuses a push over versions whose work no list states. Two scripts without a list
+// may be of release 0.9, where a version did not repeat the convert of an earlier one.
+func (c *Change) checkSkipped() *core.Failure {
+	if !c.Old.Rules.Migrations {
+		return checkGap(c.Old, c.Next)
+	}
+	lo, hi := max(c.Old.Version, c.Running.Highest)+1, c.Next.Version-1
+	isThrowaway := c.MaySkip || c.Running.AllowsSameVersion
+	if lo > hi || c.Old.HasList || c.Next.HasList || isThrowaway {
+		return nil
+	}
+	return refuse(fmt.Sprintf("this machine has never run %s, and version %d has no list of "+
+		"migrations", versions(lo, hi), c.Next.Version),
+		fmt.Sprintf("list each change of the data since version %d; if there is none, add "+
+			"migrations = {}", c.Old.Version))
+}
+
 // checkGap refuses two scripts between which versions without a list may have changed the data.
 func checkGap(earlier, later *script.Script) *core.Failure {
 	lo, hi, list := earlier.Version+1, later.Version-1, later.Migrations
@@ -146,13 +163,17 @@ func checkGap(earlier, later *script.Script) *core.Failure {
 	case lo > hi:
 		return nil
 	}
-	versions := fmt.Sprintf("versions %d to %d", lo, hi)
-	if lo == hi {
-		versions = fmt.Sprint("version ", lo)
-	}
 	return refuse(fmt.Sprintf("version %d is from before migrations, and the work of %s is unknown",
-		earlier.Version, versions), fmt.Sprintf(`begin the list with { name = "start", since = %d }, `+
-		"followed by that work, if any", earlier.Version))
+		earlier.Version, versions(lo, hi)), fmt.Sprintf(`begin the list with { name = "start", `+
+		"since = %d }, followed by that work, if any", earlier.Version))
+}
+
+// versions names the versions from first to last.
+func versions(first, last int) string {
+	if first == last {
+		return fmt.Sprint("version ", first)
+	}
+	return fmt.Sprintf("versions %d to %d", first, last)
 }
 
 // leftMigrated returns a version whose migrate a rollback of release 0.9 has left in the data, or

@@ -36,6 +36,12 @@ var deploys = []Mutant{
 		Old:  "earlier.Rules.Migrations || isListed:",
 		New:  "earlier.Rules.Migrations || isListed || true:",
 	}, {
+		Name: "ledger: a push without a list skips versions",
+		File: "scripting/internal/takeover/lists.go", Package: "scripting/internal/behaviour",
+		Test: "TestPushWithoutAListSkipsOnlyVersionsThatHaveRun",
+		Old:  "if lo > hi || c.Old.HasList",
+		New:  "if true || lo > hi || c.Old.HasList",
+	}, {
 		Name: "ledger: the version that since names lacks that work",
 		File: "scripting/internal/takeover/lists.go", Package: ledgerSim,
 		Test: "TestDeploysAgainstAModel",
