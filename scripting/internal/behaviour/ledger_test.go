@@ -368,6 +368,7 @@ func TestMachineOfOlderLanguageGetsALedger(t *testing.T) {
 }
 
 func TestPushWithoutAListSkipsOnlyVersionsThatHaveRun(t *testing.T) {
+	bookedWith(t, booked(1, orderMaps), NewestLanguage, 0).wantDeploy("OK []", 3, orderMaps)
 	l := bookedWith(t, booked(1, orderMaps), NewestLanguage, 3)
 	l.wantDeploy("this machine has never run version 2, and version 3 has no list of migrations\n"+
 		"  list each change of the data since version 1; if there is none, add migrations = {}",

@@ -40,6 +40,8 @@ type Change struct {
 	// which today's script explains an entry.
 	MaySkip bool
 
+	isUnused func() bool // the machine has never stored a row; nil: it has
+
 	keeps, has int // Run reverses Old.Migrations[keeps:], and applies Next.Migrations[has:]
 
 	e     *core.Entry
@@ -58,7 +60,7 @@ func LoadChange(
 	r requests.Change, running *installed.Script, old *script.Script, k *installed.Links,
 	isUnused func() bool,
 ) (_ *Change, f *core.Failure) {
-	c := &Change{Change: r, Running: running, Old: old}
+	c := &Change{Change: r, Running: running, Old: old, isUnused: isUnused}
 	switch isSame := running.Exists() && sha256.Sum256(r.Text) == running.Hash; {
 	case r.IsRollback && len(r.Text) > 0:
 		c.Target, c.Next, f = running.LoadEarlier(r.Text, r.Language, k, running.Version)

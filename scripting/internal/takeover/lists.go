@@ -142,6 +142,9 @@ func (c *Change) checkSkipped() *core.Failure {
 	if lo > hi || c.Old.HasList || c.Next.HasList || isThrowaway {
 		return nil
 	}
+	if c.isUnused != nil && c.isUnused() {
+		return nil
+	}
 	return refuse(fmt.Sprintf("this machine has never run %s, and version %d has no list of "+
 		"migrations", versions(lo, hi), c.Next.Version),
 		fmt.Sprintf("list each change of the data since version %d; if there is none, add "+

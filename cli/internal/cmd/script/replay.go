@@ -268,7 +268,8 @@ func (r *replayed) notes() []string {
 			notes = append(notes, note)
 		}
 	}
-	add(r.Refusal != "", "warning: a push would be refused: "+r.Refusal)
+	add(r.Refusal != "",
+		"warning: a push would be refused: "+strings.ReplaceAll(r.Refusal, "\n  ", "; "))
 	add(len(r.NewHeaders) > 0,
 		"The log lacks these headers, so no route got them: "+strings.Join(r.NewHeaders, ", ")+".")
 	add(len(r.NotRun) > 0, "Never ran: "+strings.Join(r.NotRun, ", ")+".")
