@@ -78,6 +78,20 @@ func TestNilNeverWidensOrDeletes(t *testing.T) {
 	}
 }
 
+func TestOnlyCommandsOfVersion13DeleteAValue(t *testing.T) {
+	src := Source{Name: "motto.lua", Text: []byte(`local motto = state.value("motto", "first")
+local function hush() motto:delete() end
+return { name = "motto", version = 1, commands = { hush = hush },
+  queries = { hush_too = hush, get = function() return { motto:get() } end } }`)}
+	l := installedIn(t, src, NewestLanguage)
+	l.wantAnswer("a query", "hush_too")
+	l.wantAnswer(`["first"]`, "get")
+	l.call("hush")
+	l.restart()
+	l.wantAnswer(`[]`, "get")
+	installedIn(t, src, 12).want(encode(t, "hush"), "error: motto.lua:2: state.value 'motto' has no")
+}
+
 func TestAbsentBoundsOfReadsAndExplicitRemovalsAreLegal(t *testing.T) {
 	for body, want := range map[string]string{
 		`return m:keys { from = missing, to = missing, after = missing, limit = missing }`: "[1 2 3]",
