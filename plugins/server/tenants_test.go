@@ -280,7 +280,9 @@ func TestMachineCreatedDuringAPushGetsTheNewScript(t *testing.T) {
 	// A repeat finishes the comparison, but keeps a script that a push has brought.
 	provision("behind")
 	provision("ahead")
-	pushTenant(t, must(n.Machine(t.Context(), "ahead")), 2, 4)
+	ahead := must(n.Machine(t.Context(), "ahead"))
+	pushTenant(t, ahead, 2, 3)
+	pushTenant(t, ahead, 3, 4)
 	pushTenant(t, template, 2, 3)
 	if !provision("behind") || !provision("ahead") || versionOf("behind") != "3" ||
 		versionOf("ahead") != "4" {

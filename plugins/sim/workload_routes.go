@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/lua"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -77,6 +78,10 @@ func changeRoutes(m *mix, c *Client) *Operation {
 		return rollback(m, c)
 	}
 	next := routesIn(running.Version + 1 + c.w.workload.IntN(routeTables))
+	if lua.RulesOf(running.Language).Migrations { // the push may skip versions
+		next.Text = bytes.Replace(next.Text, []byte("routes = routes"),
+			[]byte("routes = routes, migrations = {}"), 1)
+	}
 	data, err := scripting.EncodePushIn(next, running.Hash, running.Language)
 	if err != nil {
 		c.w.Fail("workload", "encode a push: %v", err)

@@ -222,7 +222,7 @@ func TestTrialCountsRowsThatDoNotFit(t *testing.T) {
 		data, err := EncodeTrial(shopAt(2, false, fields), NewestLanguage, "")
 		got := shown1(t, l.Query(must(t, data, err)))
 		for _, part := range want {
-			if !strings.Contains(got, part) || strings.Contains(got, "b3") {
+			if !strings.Contains(got, part) || strings.Contains(got, `\"b3\"`) {
 				t.Errorf("got %s, want %s and three rows at most", got, part)
 			}
 		}

@@ -116,7 +116,7 @@ func TestOneCrashOfAQuietMachineDelaysOneWaveAndIsNamed(t *testing.T) {
 
 func TestStoppedPushThatIsOneWayAdvisesGoingForward(t *testing.T) {
 	with := func(source, fields string) string {
-		return strings.Replace(source, "commands =", fields+" commands =", 1)
+		return strings.Replace(source, "migrations = {}", fields, 1)
 	}
 	for fields, isForward := range map[string]bool{
 		scales:                             false,

@@ -199,7 +199,7 @@ func TestAdvisedRollbackCoversTheMachinesOfAnEarlierRun(t *testing.T) {
 	f.Add(t, "t-1", "", app(2, ""), directory.Ready)
 	for _, failing := range []string{"t-2", "t-3"} {
 		f.at(failing, "@push", func(func() error) error { return client.ErrUnavailable })
-		got := f.push(t.Context(), app(3, ""))
+		got := f.push(t.Context(), app(3, "migrations = {}"))
 		wantText(t, got.Err, "script rollback --to 1 ", 1)
 		wantText(t, got.Err, "if that version works, use --to 2\n", 1)
 	}
@@ -224,7 +224,9 @@ func TestPushWithoutAnAnswerStillWaitsForConversions(t *testing.T) {
 func TestRollbackToAVersionRefusesDifferentScripts(t *testing.T) {
 	f := newTenants(t, 1)
 	f.push(t.Context(), app(2, ""))
-	other := func(version int) string { return strings.Replace(app(version, ""), "app", "other", 1) }
+	other := func(version int) string {
+		return strings.Replace(app(version, "migrations = {}"), "app", "other", 1)
+	}
 	f.Add(t, "t-x", "", other(1), directory.Ready)
 	f.Run(t.Context(), New, "script", "push", script(t, other(7)), "--on-machine=t-x")
 	f.want(f.rollback(t.Context(), "--to=1"), exit.Refused, "pending:2 pending:7 refused")

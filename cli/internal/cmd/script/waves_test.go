@@ -17,7 +17,7 @@ import (
 
 // shop returns a version of app whose command put(n, tenant) begins with some statements.
 func shop(version int, statements string) string {
-	return strings.Replace(app(version, ""), "function(k) rows:set(k, 1)",
+	return strings.Replace(app(version, "migrations = {}"), "function(k) rows:set(k, 1)",
 		"function(n, tenant) "+statements+" rows:set(n, 1)", 1)
 }
 

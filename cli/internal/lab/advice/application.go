@@ -118,7 +118,12 @@ func (a *application) canCallOut() bool {
 func (a *application) push(machine, script string) []string {
 	a.version = max(a.version, 1) + 1
 	path := filepath.Join(a.Dir, "tally.lua")
-	script = strings.Replace(script, "version = 1", fmt.Sprint("version = ", a.version), 1)
+	fields := fmt.Sprint("version = ", a.version)
+	hasLists := func(h *host) bool { return h.Group().FeatureLevel >= core.LevelLanguage13 }
+	if slices.ContainsFunc(a.running(), hasLists) {
+		fields += ", migrations = {}" // the machine may skip versions
+	}
+	script = strings.Replace(script, "version = 1", fields, 1)
 	a.Check(os.WriteFile(path, []byte(script), 0o600))
 	return []string{"script", "push", path, "--on-machine", machine}
 }

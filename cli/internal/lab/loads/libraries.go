@@ -28,7 +28,6 @@ type libraryLoad struct {
 	odd      core.NodeID   // the node with another program; zero: none
 	program  whole.Program // of that node
 	mustRun  bool          // it has no replica that needs the library
-	version  int           // of the last script
 	states   map[core.Index]string
 }
 
@@ -66,7 +65,7 @@ func (l *libraryLoad) part(name string, odds int) whole.Part {
 
 func (l *libraryLoad) start(w *whole.World) whole.Load {
 	l.World, l.judge = w, w.Judge("libraries", librariesSays)
-	l.version, l.states = 1, map[core.Index]string{}
+	l.states = map[core.Index]string{}
 	w.Create(l.machine)
 	return whole.Load{Finish: func() []rules.Verdict {
 		l.finish()

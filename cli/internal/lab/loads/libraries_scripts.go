@@ -60,6 +60,7 @@ func (l *libraryLoad) command(what string, data []byte, bringsLibrary bool) erro
 // runningScript says whether the running script and the previous one have the library.
 type runningScript struct {
 	hash                   [sha256.Size]byte
+	version                int
 	hasLibrary, hadLibrary bool
 }
 
@@ -76,6 +77,7 @@ func (l *libraryLoad) script() (s runningScript, err error) {
 	if history := answer["history"].([]any); len(history) > 0 {
 		s.hadLibrary = history[0].(map[string]any)["libraries"] != nil
 	}
+	s.version = int(answer["version"].(int64))
 	s.hash, s.hasLibrary = sha256.Sum256([]byte(answer["source"].(string))), answer["libraries"] != nil
 	return s, nil
 }
@@ -95,8 +97,8 @@ func (l *libraryLoad) tryPush(hasLibrary, isPlan bool) error {
 	if err != nil {
 		return err
 	}
-	l.version++
-	src := scripting.Source{Name: "stamping.lua", Text: []byte(whole.Stamping(l.version, hasLibrary))}
+	text := whole.Stamping(from.version+1, hasLibrary)
+	src := scripting.Source{Name: "stamping.lua", Text: []byte(text)}
 	what, data := "push", l.encoded(scripting.EncodePushIn(src, from.hash, stampLanguage))
 	if isPlan {
 		what, data = "plan", l.encoded(scripting.EncodePlan(src, stampLanguage))

@@ -115,11 +115,13 @@ func (l *zoneUpdates) checkOffset(kind, out string) {
 
 // push pushes a new version, and sometimes returns from it. Either may fail.
 func (l *zoneUpdates) push(w *whole.World) bool {
-	l.version++
 	file := filepath.Join(w.Dir, "clock.lua")
-	w.Check(os.WriteFile(file, fmt.Appendf(nil, clockScript, l.version), 0o600))
-	_, err := w.Try("script push", file, "--on-machine", l.machine.Name)
-	if err == nil && w.Rand.IntN(2) == 0 {
+	w.Check(os.WriteFile(file, fmt.Appendf(nil, clockScript, l.version+1), 0o600))
+	if _, err := w.Try("script push", file, "--on-machine", l.machine.Name); err != nil {
+		return true // the next push repeats it, since none may skip a version
+	}
+	l.version++
+	if w.Rand.IntN(2) == 0 {
 		_, _ = w.Try("script rollback --on-machine", l.machine.Name) // the story has the outcome
 	}
 	return true

@@ -95,9 +95,9 @@ func TestOnlyNodesWithLibrariesVoteAndGetReplicas(t *testing.T) {
 func TestNewReplicasNeedTheLibrariesOfEarlierScripts(t *testing.T) {
 	p := new(Programs)
 	withPrograms(t, p, Stamping(1, false), func(o operator) {
-		o.Check(os.WriteFile(o.Dir+"/3.lua", []byte(Stamping(3, false)), 0o600))
+		o.Check(os.WriteFile(o.Dir+"/plain.lua", []byte(Stamping(2, false)), 0o600))
 		o.CreateMachine("m", Stamping(1, true), 3)
-		o.says("1", "script push DIR/3.lua --on-machine m", "OK")
+		o.says("1", "script push DIR/plain.lua --on-machine m", "OK")
 		o.says("1", "cluster add 4 "+o.Host(4).PeerAddr(), "--join")
 		p.Set(4, WithoutLibrary)
 		h := o.Host(4)
