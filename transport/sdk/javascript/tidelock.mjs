@@ -360,9 +360,10 @@ function encodeArgs(args) {
   }
   return text;
 }
+var TAG = /"@(@|(bytes|map|number)":)/;
 function decode(text) {
   const plain = JSON.parse(text);
-  return text.includes('"@') ? untagged(plain) : plain;
+  return text.includes('"@') && TAG.test(text) ? untagged(plain) : plain;
 }
 function quote(text) {
   const json = JSON.stringify(text);
@@ -3481,6 +3482,7 @@ function answer(attempt, got) {
 // src/window.ts
 var LARGE_LENGTH2 = 32 << 10;
 var WINDOW_SECONDS = 1;
+var MAX_WINDOW_SECONDS = 4;
 var MAX_GROWTH = 4;
 var SendWindow = class {
   /** pump is called for a waiting lane when there is room. */
@@ -3491,6 +3493,8 @@ var SendWindow = class {
     this.flights = /* @__PURE__ */ new Set();
     this.waiting = /* @__PURE__ */ new Set();
     this.answeredAt = 0;
+    /** The time that a flight may take. */
+    this.seconds = WINDOW_SECONDS;
   }
   /** The most for one flight. A full flight has at least half as much, and so counts. */
   get batchLength() {
@@ -3505,6 +3509,7 @@ var SendWindow = class {
       this.waiting.add(flight.lane);
       return false;
     }
+    this.probe = this.used === 0 && flight.length <= 2 * LARGE_LENGTH2 ? flight : void 0;
     this.flights.add(flight);
     this.used += flight.length;
     return true;
@@ -3519,9 +3524,17 @@ var SendWindow = class {
       return;
     if (flight.answeredAt > 0) {
       this.answeredAt = now();
-      const factor = Math.min(WINDOW_SECONDS / (now() - flight.began), MAX_GROWTH);
+      const took = now() - flight.began;
+      if (flight === this.probe) {
+        this.seconds = Math.min(Math.max(2 * took, WINDOW_SECONDS), MAX_WINDOW_SECONDS);
+      } else if (2 * took < WINDOW_SECONDS) {
+        this.seconds = WINDOW_SECONDS;
+      }
+      const factor = Math.min(this.seconds / took, MAX_GROWTH);
       this.length = Math.max(factor * this.used, factor < 1 ? LARGE_LENGTH2 : this.length);
     }
+    if (flight === this.probe)
+      this.probe = void 0;
     this.used -= flight.length;
     for (const lane of this.waiting) {
       if (this.used >= this.length)

@@ -55,9 +55,10 @@ function encodeArgs(args) {
   }
   return text;
 }
+var TAG = /"@(@|(bytes|map|number)":)/;
 function decode(text) {
   const plain = JSON.parse(text);
-  return text.includes('"@') ? untagged(plain) : plain;
+  return text.includes('"@') && TAG.test(text) ? untagged(plain) : plain;
 }
 function quote(text) {
   const json = JSON.stringify(text);

@@ -42,7 +42,7 @@ func TestSDKInPython(t *testing.T) {
 			t.Errorf("%s has failed: %v", python, err)
 		}
 	}
-	both := []string{"test_values", "test_process", "test_tokens"}
+	both := []string{"test_values", "test_process", "test_tokens", "test_uplink"}
 	t.Run("usual", func(t *testing.T) {
 		run(t, python(), append(both, "test_exceptions", "test_gevent")...)
 	})

@@ -11,10 +11,13 @@ export function encodeArgs(args: unknown): string {
   return text;
 }
 
+/** Matches a tag, or a key that is escaped because it begins with an at sign. */
+const TAG = /"@(@|(bytes|map|number)":)/;
+
 /** Returns the value of JSON that a node has written. */
 export function decode(text: string): unknown {
   const plain: unknown = JSON.parse(text);
-  return text.includes('"@') ? untagged(plain) : plain;
+  return text.includes('"@') && TAG.test(text) ? untagged(plain) : plain;
 }
 
 /** Returns a string as JSON, or throws a TypeError. */

@@ -2,12 +2,16 @@
 //
 // On a slow link, many requests would share the bandwidth, so that none had an answer before the
 // deadline. Those of one user would also overtake each other, and be declined.
+//
+// A smaller window does not shorten the delay of a link or a node. So if even the shortest flight
+// is slow, flights may take twice as long as that.
 
 import { type Flight, type Lane, MAX_BATCH_LENGTH } from "./lanes.js";
 import { now } from "./platform.js";
 
 const LARGE_LENGTH = 32 << 10; // a shorter flight neither waits nor counts
 const WINDOW_SECONDS = 1;
+const MAX_WINDOW_SECONDS = 4;
 const MAX_GROWTH = 4; // the factor by which the window may exceed what it has been seen to carry
 
 export class SendWindow {
@@ -16,6 +20,10 @@ export class SendWindow {
   private readonly flights = new Set<Flight>();
   private readonly waiting = new Set<Lane>();
   private answeredAt = 0;
+  /** The time that a flight may take. */
+  private seconds = WINDOW_SECONDS;
+  /** The flight that has had the link to itself so far, if it has the least length. */
+  private probe: Flight | undefined;
 
   /** pump is called for a waiting lane when there is room. */
   constructor(private readonly pump: (lane: Lane) => void) {}
@@ -34,6 +42,7 @@ export class SendWindow {
       this.waiting.add(flight.lane);
       return false;
     }
+    this.probe = this.used === 0 && flight.length <= 2 * LARGE_LENGTH ? flight : undefined;
     this.flights.add(flight);
     this.used += flight.length;
     return true;
@@ -49,9 +58,16 @@ export class SendWindow {
     if (!this.flights.delete(flight)) return;
     if (flight.answeredAt > 0) {
       this.answeredAt = now();
-      const factor = Math.min(WINDOW_SECONDS / (now() - flight.began), MAX_GROWTH);
+      const took = now() - flight.began;
+      if (flight === this.probe) {
+        this.seconds = Math.min(Math.max(2 * took, WINDOW_SECONDS), MAX_WINDOW_SECONDS);
+      } else if (2 * took < WINDOW_SECONDS) {
+        this.seconds = WINDOW_SECONDS;
+      }
+      const factor = Math.min(this.seconds / took, MAX_GROWTH);
       this.length = Math.max(factor * this.used, factor < 1 ? LARGE_LENGTH : this.length);
     }
+    if (flight === this.probe) this.probe = undefined;
     this.used -= flight.length;
     for (const lane of this.waiting) {
       if (this.used >= this.length) return;

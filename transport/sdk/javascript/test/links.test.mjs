@@ -168,6 +168,14 @@ test("a bulk load finishes on a link that is too slow for a full batch", onMockC
   await Promise.all(range(400).map(() => client.call("put", [text(1000)])));
 }));
 
+test("a bulk load fills a link whose every request takes 2 s", onMockClock(async () => {
+  const link = slowLink(1000 * RATE);
+  link.serve = () => sleep(2);
+  const [client, began] = [clientOf(link), seconds()];
+  await Promise.all(range(20000).map((i) => client.query("get", [`doc/${i}`])));
+  assert.ok(seconds() - began < 16, `${seconds() - began} s`);
+}));
+
 test("a token function whose tokens are all rejected ends the call", onMockClock(async () => {
   const link = slowLink();
   let count = 0;

@@ -6,6 +6,10 @@ export declare class SendWindow {
     private readonly flights;
     private readonly waiting;
     private answeredAt;
+    /** The time that a flight may take. */
+    private seconds;
+    /** The flight that has had the link to itself so far, if it has the least length. */
+    private probe;
     /** pump is called for a waiting lane when there is room. */
     constructor(pump: (lane: Lane) => void);
     /** The most for one flight. A full flight has at least half as much, and so counts. */

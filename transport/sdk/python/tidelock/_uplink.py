@@ -2,6 +2,9 @@
 
 On a slow link, parallel uploads would all end late: after the deadlines of their calls, and after
 their tokens have expired. So only about a second's worth of bytes may be on the way.
+
+A smaller window does not shorten the delay of a link or a node. So if even an upload in the
+smallest window is slow, uploads may take twice as long as that.
 """
 
 import time
@@ -11,6 +14,7 @@ SMALL_BYTES = 16 << 10  # a request up to this size never waits
 FIRST_WINDOW_BYTES = 256 << 10
 MAX_WINDOW_BYTES = 64 << 20
 UPLOAD_SECONDS = 1  # a faster upload widens the window, and a slower one narrows it
+MAX_UPLOAD_SECONDS = 4
 
 
 class Uplink:
@@ -18,6 +22,7 @@ class Uplink:
 
     def __init__(self) -> None:
         self._window = FIRST_WINDOW_BYTES
+        self._seconds: float = UPLOAD_SECONDS  # that an upload may take
         self.uploads: Dict[Hashable, Tuple[int, float]] = {}  # the size and start of each
 
     def room(self) -> int:
@@ -33,7 +38,11 @@ class Uplink:
     def end(self, upload: Hashable) -> None:
         size, began = self.uploads.pop(upload)
         seconds = time.monotonic() - began
-        if seconds < UPLOAD_SECONDS:
+        if self._window == SMALL_BYTES and size <= 2 * SMALL_BYTES:
+            self._seconds = min(max(2 * seconds, UPLOAD_SECONDS), MAX_UPLOAD_SECONDS)
+        elif 2 * seconds < UPLOAD_SECONDS:
+            self._seconds = UPLOAD_SECONDS
+        if seconds < self._seconds:
             self._window = min(self._window + size, MAX_WINDOW_BYTES)
         else:
-            self._window = max(int(size * UPLOAD_SECONDS / seconds), SMALL_BYTES)
+            self._window = max(int(size * self._seconds / seconds), SMALL_BYTES)

@@ -5,6 +5,7 @@ import datetime
 import enum
 import json
 import math
+import re
 from typing import Any, Callable, ClassVar, Dict, List, Mapping, Optional, Protocol, Sequence, Union
 
 from ._foreign import is_of_handler
@@ -28,6 +29,7 @@ _PLAIN = (type(None), str, int, float, bytes, bytearray, memoryview, list, tuple
 
 _dump = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":")).encode
 _load, _load_tagged = json.JSONDecoder(), json.JSONDecoder(object_hook=lambda t: _untagged(t))
+_find_tag = re.compile('"@(?:@|(?:bytes|map|number)":)').search  # or an escaped key
 
 
 class _Unfit(Exception):
@@ -67,7 +69,8 @@ def decode(text: bytes) -> Any:
     """Returns the value of JSON that a node has written, or raises ValueError."""
     try:
         source = text.strip().decode("utf-8", "surrogatepass")
-        value, end = (_load_tagged if '"@' in source else _load).raw_decode(source)
+        has_tags = '"@' in source and _find_tag(source)
+        value, end = (_load_tagged if has_tags else _load).raw_decode(source)
     except (TypeError, RecursionError) as error:
         if is_of_handler(error):
             raise
