@@ -42,3 +42,16 @@ func (s *Session) wait(ctx context.Context, r client.Request) (last client.Reply
 	last.Value = reply.Result.Value
 	return last, err
 }
+
+// Follow yields the answers of an encoded query until ctx ends or the stream fails. It may run
+// beside the other methods of s.
+func (s *Session) Follow(ctx context.Context, query []byte, yield func(api.Answer) error) error {
+	remote := s.options.Remote(s.client)
+	defer remote.Close()
+	r := core.Request{
+		Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Stale, Data: query,
+	}
+	return remote.Run(ctx, func(ctx context.Context, streams *api.Streams) error {
+		return streams.Follow(ctx, r, api.Version{}, yield)
+	})
+}

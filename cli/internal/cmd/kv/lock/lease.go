@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -12,6 +13,8 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/sleep"
+	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -54,6 +57,7 @@ func (l *lease) until(fifths time.Duration) time.Duration {
 // or may have taken the command, it outlasts times without a leader.
 func (l *lease) acquire(ctx context.Context) error {
 	began, isWaiting := time.Now(), false
+	var freed <-chan struct{}
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		err := l.try(ctx, isWaiting)
 		isHeld := hasCode(err, "held")
@@ -67,6 +71,9 @@ func (l *lease) acquire(ctx context.Context) error {
 			return exit.WithCode(err, exit.NoLock)
 		case isHeld && !isWaiting:
 			l.warnf("waiting: %v", err)
+			var stop func()
+			freed, stop = l.watchHolder(ctx)
+			defer stop()
 			if os.Getenv(nameVariable) == l.Name {
 				l.warnf("warning: this command already runs under a lock %s, and locks are not "+
 					"reentrant: it may be waiting for itself", l.Name)
@@ -81,10 +88,37 @@ func (l *lease) acquire(ctx context.Context) error {
 		if l.Wait >= 0 {
 			nap = min(nap, l.Wait-time.Since(began))
 		}
-		if err := sleep.For(ctx, nap); err != nil {
-			return err
+		select {
+		case <-time.After(nap):
+		case <-freed:
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
+}
+
+// watchHolder returns a channel that receives when the lock is seen to be free, until stop is
+// called. That only shortens a pause, so errors are ignored.
+func (l *lease) watchHolder(ctx context.Context) (_ <-chan struct{}, stop func()) {
+	query, err := l.session.Encode(ctx, connect.Query("holder", l.Name))
+	if err != nil {
+		return nil, func() {}
+	}
+	freed, ended := make(chan struct{}, 1), make(chan struct{})
+	ctx, cancel := context.WithCancel(ctx)
+	go func() { // ended by stop
+		defer close(ended)
+		_ = l.session.Follow(ctx, query, func(a api.Answer) error {
+			if bytes.Equal(a.Value, value.AppendNil(nil)) {
+				select {
+				case freed <- struct{}{}:
+				default:
+				}
+			}
+			return nil
+		})
+	}()
+	return freed, func() { cancel(); <-ended }
 }
 
 // holder is the result of the query holder.
