@@ -123,6 +123,14 @@ func ofChanges(a *requests.Arguments, _ bool) core.Action {
 	return core.Action{Kind: access.Keys, Name: q.Topic}
 }
 
+func ofMark(a *requests.Arguments, _ bool) core.Action {
+	kind := access.Topic
+	if a.Next(value.Bool).Bool {
+		kind = access.Keys
+	}
+	return core.Action{Kind: kind, Name: script.Text(a.Next(value.String).Bytes)}
+}
+
 // The audit notes of reserved commands.
 
 func noNote(string, *requests.Arguments) string { return "" }

@@ -82,6 +82,8 @@ func samplesFor(t *testing.T, running scripting.Source) (all []sample) {
 	add("@invariant", next.Name, next.Text, 6)
 	add("@logs", "")
 	add("@losses", next.Name, next.Text, 6)
+	add("@mark", true)
+	add("@news", 0, "x") // like @mark, it is malformed: valid answers have random parts
 	add("@outdated", "")
 	add("@prepare", next.Name, next.Text, hash)
 	add("@push", next.Name, next.Text, 6, hash)

@@ -103,11 +103,13 @@ var reservedCalls = map[string]reservedRow{
 	// Rows.
 	names.Undo: {noSubject, &command{hasUndo, (*Machine).undo, ofAdmin, noteUndo, bySize, never}, nil},
 
-	// Streams. They send Outdated for any one of their clients, and any user who may publish gets the
-	// count of Receivers.
+	// Streams. They send Outdated and News for any one of their clients, and any user who may publish
+	// gets the count of Receivers.
 	names.Events:   {"events", nil, &query{(*views.View).Events, ofEvents}},
 	names.Changes:  {"keys to watch", nil, &query{(*views.View).Changes, ofChanges}},
 	names.Outdated: {noSubject, nil, &query{(*views.View).Outdated, ofAnyUser}},
+	names.Mark:     {noSubject, nil, &query{(*views.View).Mark, ofMark}},
+	names.News:     {noSubject, nil, &query{(*views.View).News, ofAnyUser}},
 	names.Announce: {noSubject,
 		&command{fromLanguage7, runAnnounce, ofTopic, noNote, bySize, never}, nil},
 	names.Receivers:   {noSubject, nil, &query{(*views.View).Receivers, ofAnyUser}},

@@ -52,6 +52,11 @@ func (p Place) follows(index core.Index) bool {
 	return p.Index > index+1 || p.Index == index+1 && p.Number > 0
 }
 
+// isBefore reports whether p is an earlier position than q, in the same history.
+func (p Place) isBefore(q Place) bool {
+	return p.Index < q.Index || p.Index == q.Index && p.Number < q.Number
+}
+
 // isIn reports whether all that precedes p belongs to a history, as far as p says.
 func (p Place) isIn(h core.History) bool {
 	return p.History == 0 || p.History == h.ID || p.History == h.After && !p.follows(h.From)

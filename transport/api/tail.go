@@ -11,8 +11,19 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/internal/pulse"
 )
 
-// rest is the time between two queries for a longer log, while it grows.
+// rest is the time between two queries that fail, and the highest price of a round.
 const rest = 20 * time.Millisecond
+
+// A round is one query for a longer log. Each has a price in time, and the rounds pause when their
+// prices run ahead of the clock by more than maxCredit. So single events pass at once, and a busy
+// log costs a bounded share of the processor. A Streams outside of a server always pays rest,
+// because each client has one.
+const (
+	roundPrice  = 500 * time.Microsecond
+	clientPrice = 100 * time.Microsecond // for each client that the round has woken
+	markPrice   = 100 * time.Nanosecond  // for each mark in its query
+	maxCredit   = 5 * rest
+)
 
 // Streams follows what a service applies, for any number of clients. However many wait, the service
 // has one waiting query. Streams keeps nothing for a client: each page is read when the one before
@@ -20,6 +31,7 @@ const rest = 20 * time.Millisecond
 type Streams struct {
 	service core.Service
 	guard   core.Guard      // of the default machine; nil: none
+	least   time.Duration   // the price of a round that wakes nobody
 	ctx     context.Context // ended by Close, or with a cause when the machine has ended
 	cancel  context.CancelCauseFunc
 	running sync.WaitGroup
@@ -28,10 +40,14 @@ type Streams struct {
 	applied core.Index        // the highest index that was seen
 	grown   chan struct{}     // closed when the log may have grown beyond oldest; nil: no waiters
 	oldest  core.Index        // the lowest index that a waiter of grown has seen
+	waiting int               // the waiters of grown
 	isAwake bool              // watch is running
 	waiter  *core.Credentials // the newest waiting client's, for the waiting query
 	feeds   map[feedKey]*feed
 	turns   map[string]*turn
+
+	interests interests // guarded by mu
+	paid      time.Time // until when the past rounds are paid; it belongs to watch
 
 	isSweeping bool          // sweep is running; guarded by mu
 	stirred    chan struct{} // holds an element if the feeds have changed since sweep looked
@@ -39,15 +55,20 @@ type Streams struct {
 }
 
 // NewStreams returns the streams of a service. They end with Close.
-func NewStreams(s core.Service) *Streams { return NewGuardedStreams(s, nil) }
+func NewStreams(s core.Service) *Streams { return newStreams(s, nil, rest) }
 
 // NewGuardedStreams is NewStreams for a server. g, the guard of its default machine, counts the
 // streams in quotas, and has the time by which their tokens expire.
 func NewGuardedStreams(s core.Service, g core.Guard) *Streams {
+	return newStreams(s, g, roundPrice)
+}
+
+func newStreams(s core.Service, g core.Guard, least time.Duration) *Streams {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	return &Streams{
 		service: s, ctx: ctx, cancel: cancel, feeds: map[feedKey]*feed{}, turns: map[string]*turn{},
-		stirred: make(chan struct{}, 1), guard: g,
+		stirred: make(chan struct{}, 1), guard: g, least: least,
+		interests: interests{byMark: map[string]*interest{}},
 	}
 }
 
@@ -102,54 +123,86 @@ func (s *Streams) beyond(ctx context.Context, known core.Index) <-chan struct{} 
 		s.grown, s.oldest = make(chan struct{}), known
 	}
 	grown := s.grown
+	s.waiting++
 	if s.applied > known {
 		s.wake()
 		return grown
 	}
-	s.applied, s.waiter = known, core.CredentialsOf(ctx)
+	s.applied = known
+	s.startWatch(ctx)
+	return grown
+}
+
+// startWatch makes sure that watch runs for the client of ctx. The caller holds mu.
+func (s *Streams) startWatch(ctx context.Context) {
+	s.waiter = core.CredentialsOf(ctx)
 	if !s.isAwake && s.ctx.Err() == nil {
 		s.isAwake = true
 		s.running.Go(s.watch) // ends when no client waits, or with Close
 	}
-	return grown
 }
 
 // wake closes grown. The caller holds mu.
 func (s *Streams) wake() {
 	if s.grown != nil {
 		close(s.grown)
-		s.grown = nil
+		s.interests.woken += s.waiting
+		s.grown, s.waiting = nil, 0
 	}
 }
 
 // watch repeatedly waits for the service to apply more entries, as long as a client waits.
 func (s *Streams) watch() {
-	for s.isAwaited() {
-		s.askForMore()
-		_ = sleep.For(s.ctx, rest)
+	for r, asked, ok := s.beginRound(); ok; r, asked, ok = s.beginRound() {
+		reply, err := ask(s.ctx, s.service, r)
+		price, now := s.endRound(asked, reply, err), time.Now()
+		if s.paid.Before(now) {
+			s.paid = now
+		}
+		s.paid = s.paid.Add(price)
+		if err != nil {
+			_ = sleep.For(s.ctx, rest)
+		} else if pause := s.paid.Sub(now) - maxCredit; pause > 0 {
+			_ = sleep.For(s.ctx, pause)
+		}
 	}
 }
 
-// isAwaited reports whether watch must continue.
-func (s *Streams) isAwaited() bool {
+// beginRound returns the query that waits until the service has applied more, and the interests
+// that it names. If ok is false, watch must end.
+func (s *Streams) beginRound() (r core.Request, asked *listing, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.isAwake = s.grown != nil && s.ctx.Err() == nil
-	return s.isAwake
-}
-
-// askForMore waits until the service has applied more, or has given up waiting for that, and then
-// wakes all who wait.
-func (s *Streams) askForMore() {
-	s.mu.Lock()
-	r := Topic{}.request(Place{}, 0)
+	asked = s.interests.list()
+	if s.isAwake = (s.grown != nil || asked.all != nil) && s.ctx.Err() == nil; !s.isAwake {
+		return r, nil, false
+	}
+	r = Topic{}.request(Place{}, 0)
 	r.AtLeast, r.Credentials = s.oldest+1, shared(s.waiter)
-	s.mu.Unlock()
-	reply, err := ask(s.ctx, s.service, r)
+	if through := s.interests.through; asked.all != nil {
+		r.Data = asked.query(through)
+		if s.grown == nil || through < s.oldest {
+			r.AtLeast = through + 1
+		}
+	}
+	return r, asked, true
+}
+
+// endRound wakes the clients that the outcome of the query concerns, and returns the price of the
+// round. The service may also have given up waiting.
+func (s *Streams) endRound(asked *listing, reply core.Reply, err error) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err == nil {
+	if err != nil {
+		s.interests.fail(asked, err)
+	} else {
 		s.applied = max(s.applied, reply.Index)
+		s.interests.read(asked, reply)
 	}
-	s.wake()
+	if err != nil || reply.Index > s.oldest {
+		s.wake()
+	}
+	woken := time.Duration(s.interests.woken)
+	s.interests.woken = 0
+	return min(s.least+woken*clientPrice+time.Duration(len(asked.all))*markPrice, rest)
 }

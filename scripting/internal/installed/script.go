@@ -78,7 +78,7 @@ type Script struct {
 	Label    string            // the Identity as text
 	Head     []byte            // the beginning of snapshots; see appendHead
 	Digest   uint64            // the digest of Head
-	Sealer   Sealer            // of the tags of followed queries
+	Sealer   Sealer            // of the tags of followed queries, and the marks of watchers
 
 	// Large is held by a query of more than core.SmallBytes. As tables, arguments take up to a hundred
 	// times their size, which no budget counts.

@@ -20,12 +20,14 @@ type Sealer struct {
 	once     sync.Once
 	aead     cipher.AEAD
 	nonceKey [32]byte
+	signKey  [32]byte
 }
 
 func (s *Sealer) drawKeys() {
 	var key [16]byte
 	_, _ = rand.Read(key[:]) // none of these can fail
 	_, _ = rand.Read(s.nonceKey[:])
+	_, _ = rand.Read(s.signKey[:])
 	block, _ := aes.NewCipher(key[:])
 	s.aead, _ = cipher.NewGCM(block)
 }
@@ -33,10 +35,20 @@ func (s *Sealer) drawKeys() {
 // Seal appends a text in SealBytes more than it has.
 func (s *Sealer) Seal(dst, text []byte) []byte {
 	s.once.Do(s.drawKeys)
-	mac := hmac.New(sha256.New, s.nonceKey[:])
-	_, _ = mac.Write(text) // never fails
-	nonce := mac.Sum(nil)[:nonceBytes]
+	nonce := sign(s.nonceKey[:], text)[:nonceBytes]
 	return s.aead.Seal(append(dst, nonce...), nonce, text, nil)
+}
+
+// Sign returns the HMAC-SHA256 of a text.
+func (s *Sealer) Sign(text []byte) []byte {
+	s.once.Do(s.drawKeys)
+	return sign(s.signKey[:], text)
+}
+
+func sign(key, text []byte) []byte {
+	mac := hmac.New(sha256.New, key)
+	_, _ = mac.Write(text) // never fails
+	return mac.Sum(nil)
 }
 
 // Open appends the text of a result of Seal, and reports whether it is one.

@@ -12,7 +12,7 @@
 //	view.go         View, and the path of a query; read this first
 //	wrappers.go     @named, @route, @batch and @poll, which run functions of the script
 //	follow.go       @follow and @outdated
-//	events.go       @events and @changes
+//	events.go       @events, @changes, @mark and @news
 //	subscribers.go  @receivers, @subscribers and @subscribed
 //	rows.go         @collections and @rows; rows_*.go have searches and @filter
 //	eval.go         @eval

@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/requests"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
+	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
@@ -46,4 +47,32 @@ func (v *View) Changes(a *requests.Arguments) core.Result {
 		return script.Failed(script.BadArguments, names.Changes+": "+err.Error())
 	}
 	return core.Result{Value: q.Changes(v.recent, v.last.Index)}
+}
+
+// Mark answers @mark.
+func (v *View) Mark(a *requests.Arguments) core.Result {
+	isKeys, name := a.Next(value.Bool).Bool, a.Next(value.String).Bytes
+	if f := a.End(); f != nil {
+		return core.Result{Failure: f}
+	}
+	return core.Result{Value: v.marker().Answer(isKeys, script.Text(name))}
+}
+
+// News answers @news.
+func (v *View) News(a *requests.Arguments) core.Result {
+	after, marks := a.Integer(), a.Next(value.String).Bytes
+	if after < 0 || len(marks)%names.MarkBytes != 0 || len(marks) > names.MaxMarks*names.MarkBytes {
+		a.Reject("the index is negative, or the marks are malformed or too many")
+	}
+	if f := a.End(); f != nil {
+		return core.Result{Failure: f}
+	}
+	q := watch.News{Marker: v.marker(), Marks: marks, After: core.Index(after)}
+	q.Events(v.visibleEvents(q.After+1, 0), effects.First(v.effects))
+	q.Changes(v.recent, v.last.Index)
+	return core.Result{Value: q.Answer()}
+}
+
+func (v *View) marker() watch.Marker {
+	return watch.Marker{Sign: v.installed.Sealer.Sign, Policy: v.request.Checked}
 }

@@ -94,6 +94,13 @@ func (r *Recent) since(
 	index core.Index, number uint32, now core.Index,
 ) (kept []change, first core.Index, ok bool) {
 	r.wanted.Store(true)
+	return r.peek(index, number, now)
+}
+
+// peek is since for a client that may lack the right to make the node keep changes.
+func (r *Recent) peek(
+	index core.Index, number uint32, now core.Index,
+) (kept []change, first core.Index, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.asked = max(r.asked, now)

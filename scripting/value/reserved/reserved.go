@@ -32,10 +32,25 @@ const (
 	// to MaxTags encoded strings. It answers [policy, flags]: the index of the policy that allowed the
 	// query, and a string with a byte for each tag, which is zero if it holds.
 	Outdated = "@outdated"
+
+	// Mark returns what stands for a topic or a prefix of keys in News: @mark(is keys, name). It needs
+	// the right to watch that. It answers [epoch, mark], or nil for a prefix that is too long. A mark
+	// holds on one replica, until its script or the policy changes. The epoch changes then too.
+	Mark = "@mark"
+
+	// News says which marks have news after an entry: @news(index, marks). marks is a string that has
+	// up to MaxMarks of them, in ascending order. It answers [epoch, news]. For each such mark, news
+	// has its place in marks, and the index and number of its newest event or change. news is false
+	// if the replica cannot tell.
+	News = "@news"
 )
 
-// MaxTags is the number of tags that Outdated takes.
-const MaxTags = 512
+// The limits of the queries of streams.
+const (
+	MaxTags   = 512     // the number of tags that Outdated takes
+	MaxMarks  = 1 << 15 // the number of marks that News takes
+	MarkBytes = 12      // the length of a mark
+)
 
 // The calls of clients that wait, from version 7 of the language on. A condition is a text: the
 // milliseconds of a wait, or 0 without a limit; a blank; and marks that stand for its topics.

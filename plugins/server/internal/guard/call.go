@@ -58,6 +58,9 @@ func (c *call) stamp(r *core.Request, of access.Content, content []byte) {
 // Replied implements core.Caller.
 func (c *call) Replied(_ uint64, r core.Reply) {
 	switch isDoubted := isDoubtful(&c.request, &r); {
+	case c.missesChange(&r):
+		c.guard.retry(c)
+		return
 	case c.isForOther():
 		if c.doubts(&r, isDoubted) {
 			return

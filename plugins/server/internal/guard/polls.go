@@ -20,7 +20,7 @@ const (
 	noPoll       poll = iota
 	functionPoll      // it may run a function of the script
 	listingPoll       // it lists events or changes
-	tagsPoll          // it checks the followed queries of many users, and never has news
+	tagsPoll          // it checks the tags or marks of many users, and counts for none
 )
 
 func pollOf(r *core.Request) poll {
@@ -32,9 +32,9 @@ func pollOf(r *core.Request) poll {
 	// A feed runs the query itself if the machine has no reserved.Follow. It has no connection.
 	isPoll := r.Level == core.Stale && r.AtLeast > 0 && r.Credentials.Address == ""
 	switch name, _ := call.Text(); string(name) {
-	case reserved.Events, reserved.Changes:
+	case reserved.Events, reserved.Changes, reserved.Mark:
 		return listingPoll
-	case reserved.Outdated:
+	case reserved.Outdated, reserved.News:
 		return tagsPoll
 	case reserved.Follow:
 		isPoll = true
@@ -58,6 +58,13 @@ func (c *call) isForAllStreams(in *intent) bool {
 	}
 	poll := pollOf(&c.request)
 	return poll == listingPoll || poll == tagsPoll
+}
+
+// missesChange reports whether the policy has changed while a poll for many users has waited. Its
+// answer must name the new one, so that streams check the rights of their clients again.
+func (c *call) missesChange(r *core.Reply) bool {
+	return c.request.Kind == core.RequestQuery && r.Err == nil &&
+		c.guard.policy().Index > c.policy.Index && pollOf(&c.request) == tagsPoll
 }
 
 // hasNews reports whether the reply to a poll has events, or has run a function of the script.
