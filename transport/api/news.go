@@ -174,8 +174,8 @@ func (is *interests) fail(l *listing, err error) {
 	}
 }
 
-// enter returns the interest in a topic, for a watcher that has seen an index. It returns nil if the
-// topic has no mark, and an error if the service has not said so.
+// enter returns the interest in a topic, for a watcher that has seen an index. It returns nil if
+// the topic has no mark, and an error if the service has not said so.
 func (s *Streams) enter(ctx context.Context, t Topic, known core.Index) (*interest, error) {
 	data := value.AppendBool(value.AppendString(value.AppendArray(nil, 3), reserved.Mark), t.Keys)
 	reply, err := doForClient(ctx, s.service, core.Request{

@@ -11,15 +11,18 @@ import (
 	"github.com/tidelock-raft/tidelock/core/access"
 )
 
-// eventsQuery begins a query for a page of events.
-const eventsQuery = "\x95\xa7@events"
+// The beginnings of the queries by which streams wait for the log.
+const eventsQuery, newsQuery = "\x95\xa7@events", "\x93\xa5@news"
 
 // sharer returns the user in whose shares a task counts, or an empty string. The query by which all
 // streams of a gateway wait for the log has the credentials of any of them, and no address.
 func (t *task) sharer() string {
-	from := t.request.Credentials
-	if t.user == "" || t.user == "@" ||
-		from != nil && from.Address == "" && bytes.HasPrefix(t.request.Data, []byte(eventsQuery)) {
+	if t.user == "" || t.user == "@" {
+		return ""
+	}
+	from, data := t.request.Credentials, t.request.Data
+	if from != nil && from.Address == "" &&
+		(bytes.HasPrefix(data, []byte(eventsQuery)) || bytes.HasPrefix(data, []byte(newsQuery))) {
 		return ""
 	}
 	return cmp.Or(t.owner, t.user)

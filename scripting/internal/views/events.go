@@ -55,6 +55,9 @@ func (v *View) Mark(a *requests.Arguments) core.Result {
 	if f := a.End(); f != nil {
 		return core.Result{Failure: f}
 	}
+	if !isKeys && len(name) == 0 && v.request.Claims != "" { // the mark would cover hidden topics
+		return core.Result{Value: value.AppendNil(nil)}
+	}
 	return core.Result{Value: v.marker().Answer(isKeys, script.Text(name))}
 }
 

@@ -35,7 +35,7 @@ const (
 const maxMarkedPrefix = 255 - firstPrefix
 
 // maxLookups bounds the work of one query for news.
-const maxLookups = 1 << 16
+const maxLookups = 1 << 14
 
 // Marker makes the marks of one epoch, which ends when either of its fields changes.
 type Marker struct {
@@ -127,9 +127,12 @@ func (q *News) Changes(r *Recent, now core.Index) {
 	for i := 0; i < len(kept) && kept[i].index <= now && !q.isUnknown; i++ {
 		key := fmt.Sprint(kept[i].Key)
 		for _, class := range classes {
-			if n := int(class - firstPrefix); n <= len(key) {
-				q.note(subject{class, key[:n]}, position{kept[i].index, kept[i].number})
+			n := int(class - firstPrefix)
+			if n > len(key) {
+				q.countLookup()
+				break
 			}
+			q.note(subject{class, key[:n]}, position{kept[i].index, kept[i].number})
 		}
 	}
 }
@@ -152,9 +155,7 @@ func (q *News) Answer() []byte {
 
 // note records news of a subject, if the query has its mark.
 func (q *News) note(s subject, at position) {
-	if q.lookups++; q.lookups > maxLookups {
-		q.isUnknown = true
-	}
+	q.countLookup()
 	if head := headOf(s.class, s.name); q.find(head[:]) < 0 {
 		return
 	}
@@ -169,6 +170,11 @@ func (q *News) note(s subject, at position) {
 	if place >= 0 {
 		q.newest[place] = at
 	}
+}
+
+func (q *News) countLookup() {
+	q.lookups++
+	q.isUnknown = q.isUnknown || q.lookups > maxLookups
 }
 
 // find returns the place of the first mark with a prefix, or -1.

@@ -34,8 +34,8 @@ const (
 	Outdated = "@outdated"
 
 	// Mark returns what stands for a topic or a prefix of keys in News: @mark(is keys, name). It needs
-	// the right to watch that. It answers [epoch, mark], or nil for a prefix that is too long. A mark
-	// holds on one replica, until its script or the policy changes. The epoch changes then too.
+	// the right to watch that. It answers [epoch, mark], or nil if there is none. A mark holds on one
+	// replica, until its script or the policy changes. The epoch changes then too.
 	Mark = "@mark"
 
 	// News says which marks have news after an entry: @news(index, marks). marks is a string that has
@@ -47,9 +47,9 @@ const (
 
 // The limits of the queries of streams.
 const (
-	MaxTags   = 512     // the number of tags that Outdated takes
-	MaxMarks  = 1 << 15 // the number of marks that News takes
-	MarkBytes = 12      // the length of a mark
+	MaxTags   = 512  // the number of tags that Outdated takes
+	MaxMarks  = 5400 // the number of marks that News takes; the query stays within core.SmallBytes
+	MarkBytes = 12   // the length of a mark
 )
 
 // The calls of clients that wait, from version 7 of the language on. A condition is a text: the

@@ -3511,6 +3511,7 @@ function answer(attempt, got) {
 var LARGE_LENGTH2 = 32 << 10;
 var WINDOW_SECONDS = 1;
 var MAX_WINDOW_SECONDS = 4;
+var PROBE_LIFE_SECONDS = 60;
 var MAX_GROWTH = 4;
 var SendWindow = class {
   /** pump is called for a waiting lane when there is room. */
@@ -3523,6 +3524,7 @@ var SendWindow = class {
     this.answeredAt = 0;
     /** The time that a flight may take. */
     this.seconds = WINDOW_SECONDS;
+    this.probedAt = 0;
   }
   /** The most for one flight. A full flight has at least half as much, and so counts. */
   get batchLength() {
@@ -3555,7 +3557,8 @@ var SendWindow = class {
       const took = now() - flight.began;
       if (flight === this.probe) {
         this.seconds = Math.min(Math.max(2 * took, WINDOW_SECONDS), MAX_WINDOW_SECONDS);
-      } else if (2 * took < WINDOW_SECONDS) {
+        this.probedAt = now();
+      } else if (2 * took < WINDOW_SECONDS || now() - this.probedAt > PROBE_LIFE_SECONDS) {
         this.seconds = WINDOW_SECONDS;
       }
       const factor = Math.min(this.seconds / took, MAX_GROWTH);

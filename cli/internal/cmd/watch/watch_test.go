@@ -96,7 +96,8 @@ func (r *replicas) Do(_ context.Context, q client.Request) (client.Reply, error)
 	if isWait(q) {
 		return client.Reply{}, client.ErrUnavailable
 	}
-	if strings.HasPrefix(connecttest.Call(q), "stale query @script") {
+	call := connecttest.Call(q)
+	if strings.HasPrefix(call, "stale query @script") || strings.HasPrefix(call, "stale query @mark") {
 		return client.Reply{Value: r.nodes[0].Query(q.Data).Value}, nil
 	}
 	if err := r.happen(r); err != nil {
@@ -122,7 +123,9 @@ func (r *replicas) Do(_ context.Context, q client.Request) (client.Reply, error)
 
 // isWait reports whether a query only waits for the next entry.
 func isWait(q client.Request) bool {
-	return strings.HasPrefix(connecttest.Call(q), "stale query @events [null,0,0,0]")
+	call := connecttest.Call(q)
+	return strings.HasPrefix(call, "stale query @events [null,0,0,0]") ||
+		strings.HasPrefix(call, "stale query @news")
 }
 
 func (r *replicas) Status(context.Context, string) (core.NodeStatus, error) {

@@ -26,7 +26,27 @@ var streams = []Mutant{
 		Name: "a new stream hides an entry from those that wait", File: "transport/api/tail.go",
 		Old:  "= s.oldest+1,",
 		New:  "= s.applied+1,",
-		Test: "TestNewWatcherDelaysNoOther", Package: "transport/api",
+		Test: "TestEveryClientLearnsOfAnEntryInTime", Package: "transport/api",
+	}, {
+		Name: "a watcher that comes during a query misses its news", File: "transport/api/news.go",
+		Old:  "range is.added {\n\t\tis.advance(in, end)",
+		New:  "range is.added[:0] {\n\t\tis.advance(in, end)",
+		Test: "TestEachWatcherGetsExactlyItsEvents", Package: "transport/api",
+	}, {
+		Name: "a mark outlives its epoch", File: "transport/api/news.go",
+		Old:  "if in.epoch != string(epoch) {",
+		New:  "if false {",
+		Test: "TestEachWatcherGetsExactlyItsEvents", Package: "transport/api",
+	}, {
+		Name: "a watcher stays where it fell asleep", File: "transport/api/watch.go",
+		Old:  "w.streams.endOf(z); w.at.Index <= through {",
+		New:  "w.streams.endOf(z); false {",
+		Test: "TestQuietWatcherLosesNothingWhenOtherEventsAreDropped", Package: "transport/api",
+	}, {
+		Name: "a forged mark gets news", File: "scripting/internal/watch/marks.go",
+		Old:  "q.find(q.mark(s.class, s.name))",
+		New:  "q.find(q.mark(s.class, s.name)[:headBytes])",
+		Test: "TestNewsNeedAMarkThatThePolicyHasAllowed", Package: "plugins/server",
 	}, {
 		Name: "a restarted node keeps no changes for streams", File: "transport/api/relay.go",
 		Old:  "if !isPaused {",

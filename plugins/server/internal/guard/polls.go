@@ -67,6 +67,18 @@ func (c *call) missesChange(r *core.Reply) bool {
 		c.guard.policy().Index > c.policy.Index && pollOf(&c.request) == tagsPoll
 }
 
+// A page of events is one update from updateBytes on, and as less if it is shorter, since a
+// watcher may get each event in a page of its own.
+const updateBytes, minUpdateBytes = 16 << 10, 512
+
+// updatesOf returns what a poll with news counts in the quota.
+func updatesOf(r *core.Request, reply *core.Reply) float64 {
+	if pollOf(r) != listingPoll {
+		return 1
+	}
+	return float64(min(max(len(reply.Result.Value), minUpdateBytes), updateBytes)) / updateBytes
+}
+
 // hasNews reports whether the reply to a poll has events, or has run a function of the script.
 func hasNews(r *core.Reply) bool {
 	if r.Err != nil || r.Result.Failure != nil {

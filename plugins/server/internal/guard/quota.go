@@ -86,13 +86,14 @@ func (g *Guard) usageOf(user string, now core.Instant) *usage {
 // settle ends the charge of a call that is answered.
 func (g *Guard) settle(c *call, r *core.Reply) {
 	c.usage.bytes.Add(-int64(len(c.request.Data)))
-	isNews := c.isPoll && hasNews(r)
+	updates := 0.0
+	if c.isPoll && hasNews(r) {
+		updates = updatesOf(&c.request, r)
+	}
 	g.quotas.mu.Lock()
 	defer g.quotas.mu.Unlock()
 	c.usage.connect(c.address(), -1)
-	if isNews {
-		c.usage.polls.used++
-	}
+	c.usage.polls.used += updates
 }
 
 // charge counts a call as n requests against the quota of its user, once. It may overdraw the

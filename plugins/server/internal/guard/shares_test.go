@@ -74,6 +74,7 @@ func TestPollsDoNotCountAsRequests(t *testing.T) {
 	poll := func(args ...any) core.Request {
 		return callOf(core.RequestQuery, core.Stale, args[0].(string), args[1:]...)
 	}
+	long := make([]byte, updateBytes)
 	for _, c := range []struct {
 		r     core.Request
 		reply []byte
@@ -83,7 +84,9 @@ func TestPollsDoNotCountAsRequests(t *testing.T) {
 		{poll(reserved.Changes, "k", 1, 10, 0), append(page(0), 0, 0), 100},
 		{poll(reserved.Follow, "call", "tag"), value.AppendNil(nil), 100},
 		{poll(reserved.Poll, "call", true, 7, ""), value.AppendNil(nil), 100},
-		{poll(reserved.Events, "news", 1, 10, 0), append(page(1), 0, 0, 0), 2 * pollsPerRequest},
+		{poll(reserved.Events, "news", 1, 10, 0), append(page(1), 0, 0, 0), 100},
+		{poll(reserved.Events, "news", 1, 10, 0), append(page(1), long...), 2 * pollsPerRequest},
+		{poll(reserved.News, 1, ""), long, 100},
 		{poll(reserved.Follow, "call", "tag"), value.AppendBool(nil, true), 2 * pollsPerRequest},
 		{poll(reserved.Poll, "call", true, 0, ""), value.AppendNil(nil), 2},
 	} {

@@ -12,6 +12,7 @@ import { now } from "./platform.js";
 const LARGE_LENGTH = 32 << 10; // a shorter flight neither waits nor counts
 const WINDOW_SECONDS = 1;
 const MAX_WINDOW_SECONDS = 4;
+const PROBE_LIFE_SECONDS = 60; // the probe may have met a stall that is over
 const MAX_GROWTH = 4; // the factor by which the window may exceed what it has been seen to carry
 
 export class SendWindow {
@@ -24,6 +25,7 @@ export class SendWindow {
   private seconds = WINDOW_SECONDS;
   /** The flight that has had the link to itself so far, if it has the least length. */
   private probe: Flight | undefined;
+  private probedAt = 0;
 
   /** pump is called for a waiting lane when there is room. */
   constructor(private readonly pump: (lane: Lane) => void) {}
@@ -61,7 +63,8 @@ export class SendWindow {
       const took = now() - flight.began;
       if (flight === this.probe) {
         this.seconds = Math.min(Math.max(2 * took, WINDOW_SECONDS), MAX_WINDOW_SECONDS);
-      } else if (2 * took < WINDOW_SECONDS) {
+        this.probedAt = now();
+      } else if (2 * took < WINDOW_SECONDS || now() - this.probedAt > PROBE_LIFE_SECONDS) {
         this.seconds = WINDOW_SECONDS;
       }
       const factor = Math.min(this.seconds / took, MAX_GROWTH);

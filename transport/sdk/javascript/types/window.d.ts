@@ -10,6 +10,7 @@ export declare class SendWindow {
     private seconds;
     /** The flight that has had the link to itself so far, if it has the least length. */
     private probe;
+    private probedAt;
     /** pump is called for a waiting lane when there is room. */
     constructor(pump: (lane: Lane) => void);
     /** The most for one flight. A full flight has at least half as much, and so counts. */

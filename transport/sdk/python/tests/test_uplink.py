@@ -28,3 +28,8 @@ class Window(unittest.TestCase):
 
     def test_it_holds_about_a_second_of_a_narrow_link(self) -> None:
         self.assertLessEqual(max(rounds(lambda size: size / 125_000, 20)[1:]), 250_000)
+
+    def test_a_stall_widens_it_only_for_a_while(self) -> None:
+        stalls = [30.0, 2.0]
+        sizes = rounds(lambda size: stalls.pop(0) if stalls else size / 125_000, 60)
+        self.assertLessEqual(max(sizes[-10:]), 250_000)

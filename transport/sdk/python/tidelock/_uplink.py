@@ -15,6 +15,7 @@ FIRST_WINDOW_BYTES = 256 << 10
 MAX_WINDOW_BYTES = 64 << 20
 UPLOAD_SECONDS = 1  # a faster upload widens the window, and a slower one narrows it
 MAX_UPLOAD_SECONDS = 4
+PROBE_LIFE_SECONDS = 60  # an upload in the smallest window may have met a stall that is over
 
 
 class Uplink:
@@ -23,6 +24,7 @@ class Uplink:
     def __init__(self) -> None:
         self._window = FIRST_WINDOW_BYTES
         self._seconds: float = UPLOAD_SECONDS  # that an upload may take
+        self._probed_at = 0.0
         self.uploads: Dict[Hashable, Tuple[int, float]] = {}  # the size and start of each
 
     def room(self) -> int:
@@ -40,7 +42,8 @@ class Uplink:
         seconds = time.monotonic() - began
         if self._window == SMALL_BYTES and size <= 2 * SMALL_BYTES:
             self._seconds = min(max(2 * seconds, UPLOAD_SECONDS), MAX_UPLOAD_SECONDS)
-        elif 2 * seconds < UPLOAD_SECONDS:
+            self._probed_at = began
+        elif 2 * seconds < UPLOAD_SECONDS or began - self._probed_at > PROBE_LIFE_SECONDS:
             self._seconds = UPLOAD_SECONDS
         if seconds < self._seconds:
             self._window = min(self._window + size, MAX_WINDOW_BYTES)

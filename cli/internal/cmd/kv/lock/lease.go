@@ -30,6 +30,8 @@ const (
 const (
 	minPause = 50 * time.Millisecond
 	maxPause = 500 * time.Millisecond
+
+	maxJitter = 2 * time.Millisecond // after the lock was seen to be free
 )
 
 // lease is a lock that this process wants or holds.
@@ -71,9 +73,6 @@ func (l *lease) acquire(ctx context.Context) error {
 			return exit.WithCode(err, exit.NoLock)
 		case isHeld && !isWaiting:
 			l.warnf("waiting: %v", err)
-			var stop func()
-			freed, stop = l.watchHolder(ctx)
-			defer stop()
 			if os.Getenv(nameVariable) == l.Name {
 				l.warnf("warning: this command already runs under a lock %s, and locks are not "+
 					"reentrant: it may be waiting for itself", l.Name)
@@ -84,6 +83,11 @@ func (l *lease) acquire(ctx context.Context) error {
 			return err
 		}
 		isWaiting = true
+		if isHeld && freed == nil {
+			var stop func()
+			freed, stop = l.watchHolder(ctx)
+			defer stop()
+		}
 		nap := pause/2 + rand.N(pause/2) // so that no waiter is always first
 		if l.Wait >= 0 {
 			nap = min(nap, l.Wait-time.Since(began))
@@ -91,6 +95,7 @@ func (l *lease) acquire(ctx context.Context) error {
 		select {
 		case <-time.After(nap):
 		case <-freed:
+			_ = sleep.For(ctx, rand.N(maxJitter))
 		case <-ctx.Done():
 			return ctx.Err()
 		}
