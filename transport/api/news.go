@@ -29,6 +29,7 @@ type silence struct {
 	broken   chan struct{} // closed when the watchers have to read a page
 	isBroken bool
 	through  core.Index // with isBroken, its last entry
+	pages    map[pageKey]*sharedPage
 }
 
 // interests are those of one Streams.

@@ -81,6 +81,30 @@ func TestWriteCostsOneQueryBesideWatchersOfOtherTopics(t *testing.T) {
 	})
 }
 
+func TestOnlyWatchersWithEqualCredentialsShareAPage(t *testing.T) {
+	withServer(t, func(n *node, c *counted) {
+		a := &audience{node: n}
+		ctx, stop := context.WithCancel(n.t.Context())
+		defer a.running.Wait()
+		defer stop()
+		for i := range 30 {
+			from := &core.Credentials{Token: fmt.Sprint("user", i%3), Address: fmt.Sprint("host:", i)}
+			a.add(core.WithCredentials(ctx, from), &listener{topic: api.Topic{Name: "a"}})
+		}
+		c.queries.Store(0)
+		a.write("a", 2)
+		n.after(time.Second)
+		if got := c.queries.Load(); got != 4 {
+			n.t.Errorf("got %d queries, want one that waits, and one for each user", got)
+		}
+		for _, l := range a.watchers {
+			if !slices.Equal(l.got, l.want) {
+				n.t.Errorf("got %v, want %v", l.got, l.want)
+			}
+		}
+	})
+}
+
 func TestEventsInARowPassWithoutAPause(t *testing.T) {
 	withServer(t, func(n *node, _ *counted) {
 		n.watch(api.Topic{Name: "a"})
