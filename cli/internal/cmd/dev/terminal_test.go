@@ -125,8 +125,9 @@ func TestTerminalPartitionHealReload(t *testing.T) {
 	c.save("+ 1\nend", "\nend\nfunction queries.all() return stock:range() end", "OK version=1.*\n")
 	c.enter("all", `\[\["tea",7\]\]`)
 	c.save("version = 1,", `version = 2, migrations = { { name = "gift", rollback = false,
-		discards = { "stock" }, migrate = function() if stock:has("tea") then stock:add("tea", 1) end end
-		} },`, "OK version=2.*\n")
+		discards = { "stock", "totals" }, migrate = function()
+			if stock:has("tea") then stock:add("tea", 1) totals:add("received", 1) end
+		end } },`, "OK version=2.*\n")
 	c.enter("restart 3", "node 3 is up")
 	c.enter("on 3 all", `\[\["tea",8\]\]`)
 
