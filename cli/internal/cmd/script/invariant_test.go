@@ -68,7 +68,7 @@ func TestPushChecksTheInvariantOfALargeMachine(t *testing.T) {
 		return oneWay(discards + fields + `migrate = function() if rows:len() > 0 then ` + body +
 			` end end`)
 	}
-	breaks, idle := migrating("", "total:set(0)"), migrating("", "")
+	breaks, idle := migrating("", "total:set(0)"), oneWay(`migrate = function() end`)
 	harmless := "rows:delete(1) total:set(total:get() - 1)"
 	for name, c := range map[string]struct {
 		fields, flag string
