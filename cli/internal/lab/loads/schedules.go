@@ -64,8 +64,13 @@ func (l *schedulesLoad) must(w *whole.World, words ...any) string {
 
 func (l *schedulesLoad) setMode(w *whole.World, mode string) {
 	w.Note("the runs of schedules now %s", mode)
-	w.Await("the mode "+mode, func() error {
-		_, err := w.CallOn(awaitLeader(w, l.machine.Name), l.machine.Name, "mode", mode)
+	l.call(w, "mode", mode)
+}
+
+// call calls a command of the machine until it succeeds.
+func (l *schedulesLoad) call(w *whole.World, command string, args ...any) {
+	w.Await("the command "+command, func() error {
+		_, err := w.CallOn(awaitLeader(w, l.machine.Name), l.machine.Name, command, args...)
 		return err
 	})
 }
@@ -74,7 +79,7 @@ func (l *schedulesLoad) push(w *whole.World) bool {
 	l.version++
 	file := filepath.Join(w.Dir, "rota.lua")
 	w.Check(os.WriteFile(file, []byte(rules.RotaScript(l.version)), 0o600))
-	l.must(w, "call open")
+	l.call(w, "open")
 	l.must(w, "script push", file)
 	return true
 }

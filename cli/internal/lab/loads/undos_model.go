@@ -21,7 +21,7 @@ local function writer(name)
     for i = 1, #verbs, 2 do
       local key, verb = verbs[i], verbs[i + 1]
       local found = get(key)
-      if verb == 0 then rows:delete(key)
+      if verb == 0 or verb == 2 and not rows:has(key) then rows:delete(key)
       elseif verb == 1 then rows:set(key, { ctx.index(), string.rep("x", pad) })
       else rows:set(key, rows:get(key)) end
       record[#record + 1] = { key, found, get(key) }
