@@ -45,6 +45,7 @@ type conn struct {
 	pipeline  pipeline
 	muting    muting
 	tx        transaction
+	joined    joined
 	tracker   *tracker // nil: tracking is off
 	feeds     map[feedKey]*feed
 	channels  [kinds]map[string]bool // subscribed channels, patterns and topics of shards
@@ -169,6 +170,7 @@ func (c *conn) refuse(why error) error {
 
 // flush sends the replies so far, and reports whether the output has taken them.
 func (c *conn) flush() (isOpen bool) {
+	c.runJoined()
 	c.show()
 	c.w.end()
 	c.dropMuted()
@@ -220,8 +222,12 @@ func (c *conn) dispatchOwn(own command, raw [][]byte) error {
 	if !own.takes(len(raw) - 1) {
 		return wrongCount(string(c.name))
 	}
+	if string(c.name) == "exec" && c.mayJoin() {
+		c.join()
+		return nil
+	}
 	isQueued := c.tx.isOpen && own.flags&unqueued == 0
-	if !isQueued {
+	if !isQueued && (string(c.name) != "multi" || len(c.pipeline.calls) > 0) {
 		c.runPipeline()
 		c.work.Release()
 	}

@@ -66,8 +66,9 @@ func (p *pipeline) add(c call, args [][]byte, maxBytes int) error {
 	return nil
 }
 
-// runPipeline answers the calls of the pipeline.
+// runPipeline answers the joined transactions, and the calls of the pipeline that follow them.
 func (c *conn) runPipeline() {
+	c.runJoined()
 	p, most := &c.pipeline, maxPipelined
 	for calls := p.calls; len(calls) > 0 && !c.isDone; {
 		held := c.work.Bytes()

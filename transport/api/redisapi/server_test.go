@@ -148,6 +148,55 @@ func TestTransactions(t *testing.T) {
 	})
 }
 
+func TestPipelinedTransactionsShareAnEntry(t *testing.T) {
+	withRedis(t, func(n *node) {
+		c := n.dial()
+		c.say("incr n", ":1")
+		wantEntries := func(want int64, commands, replies string) {
+			t.Helper()
+			before := n.entries.Load()
+			c.say(commands, replies)
+			if got := n.entries.Load() - before; got != want {
+				t.Errorf("%.60s: got %d entries, want %d", commands, got, want)
+			}
+		}
+		const one = "multi; incr n; exec; "
+		wantEntries(1, one+"multi; lpush n x; incr n; exec; "+one+"multi",
+			"+OK +QUEUED *1 :2 +OK +QUEUED +QUEUED *2 -WRONGTYPE … :3 +OK +QUEUED *1 :4 +OK")
+		c.say("discard", "+OK")
+		wantEntries(4, one+"incr n; "+one+"multi; get n; incr n; exec",
+			"+OK +QUEUED *1 :5 :6 +OK +QUEUED *1 :7 +OK +QUEUED +QUEUED *2 $1 7 :8")
+		wantEntries(2, one+"multi; incr; exec; "+one+"ping",
+			"+OK +QUEUED *1 :9 +OK -ERR wrong … -EXECABORT … +OK +QUEUED *1 :10 +PONG")
+		c.say(one+"watch n; "+one+"select 1; "+one+"select 0",
+			"+OK +QUEUED *1 :11 +OK +OK +QUEUED *1 :12 +OK +OK +QUEUED *1 :1 +OK")
+		var replies string
+		for i := range 2 * maxJoined {
+			replies += fmt.Sprintf("+OK +QUEUED *1 :%d ", 13+i)
+		}
+		wantEntries(2, strings.Repeat(one, 2*maxJoined)+"ping", replies+"+PONG")
+	})
+}
+
+func TestJoinedTransactionBeyondALimitFailsAlone(t *testing.T) {
+	withRedis(t, func(n *node) {
+		c := n.dial()
+		c.say("setrange page 4194303 x", ":4194304")
+		c.say("multi; incr n; exec; multi; incr n; "+strings.Repeat("set page x get; setrange page "+
+			"4194303 x; ", 9)+"exec; multi; incr n; exec",
+			"+OK +QUEUED *1 :1 +OK … -EXECABORT … +OK +QUEUED *1 :2")
+	})
+}
+
+func TestBlockedClientIsServedBetweenJoinedTransactions(t *testing.T) {
+	withRedis(t, func(n *node) {
+		c, blocked := n.dial(), n.dial()
+		blocked.say("blpop l 0", "")
+		c.say("multi; rpush l a; exec; multi; del l; exec", "+OK +QUEUED *1 :1 +OK +QUEUED *1 :0")
+		blocked.hear(time.Second, "*2 $1 l $1 a")
+	})
+}
+
 func TestInputHasLimits(t *testing.T) {
 	withRedis(t, func(n *node) {
 		for input, want := range map[string]string{

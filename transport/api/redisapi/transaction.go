@@ -12,6 +12,9 @@ import (
 // watchQuery is the query of the machine whose result changes with the given keys.
 const watchQuery = "watch"
 
+// codeLimit is the code of a transaction that has exceeded a limit, and was undone.
+const codeLimit = "limit"
+
 // transaction is the state of WATCH and MULTI.
 type transaction struct {
 	isOpen    bool
@@ -165,17 +168,41 @@ func (c *conn) exec([]string) error {
 	if t.hasFailed {
 		return errorf("EXECABORT Transaction discarded because of previous errors.")
 	}
+	return c.runTransaction(&t)
+}
+
+// runTransaction submits a transaction, and writes its reply unless it returns an error.
+func (c *conn) runTransaction(t *transaction) error {
 	if err := c.work.Take((callCopies-1)*t.bytes, t.bytes); err != nil {
 		return err
 	}
-	outcomes, err := c.submitTransaction(&t)
-	if errors.Is(err, errCheckFailed) {
-		c.w.nullArray()
-		return nil
-	}
+	m, err := c.machineThat(func(m *machine) bool { return m.hasBatch })
 	if err != nil {
 		return err
 	}
+	if !m.hasBatch {
+		return errorf("EXECABORT transactions need version 6 of the language: " +
+			"run tidelock script upgrade")
+	}
+	outcomes, err := c.submitTransactions([]transaction{*t})
+	first := slices.IndexFunc(t.steps, func(s step) bool { return s.run == nil })
+	switch f, isFailure := errors.AsType[*core.Failure](err); {
+	case err == nil:
+		c.replyToTransaction(t, outcomes)
+	case errors.Is(err, errCheckFailed):
+		c.w.nullArray()
+	case isFailure && f.Code == codeLimit:
+		return errorf("EXECABORT Transaction discarded because of: ERR %s", f.Message)
+	case first >= 0:
+		return c.recheck(t.steps[first].function, err) // the first call has the oldest description
+	default:
+		return err
+	}
+	return nil
+}
+
+// replyToTransaction writes the reply to EXEC, and returns the outcomes that are left.
+func (c *conn) replyToTransaction(t *transaction, outcomes []batch.Outcome) []batch.Outcome {
 	c.w.begin(true)
 	c.w.array(len(t.steps))
 	for _, s := range t.steps {
@@ -189,42 +216,30 @@ func (c *conn) exec([]string) error {
 		c.reply(s.function, outcomes[0].Result)
 		outcomes = outcomes[1:]
 	}
-	return nil
+	return outcomes
 }
 
-// submitTransaction returns the outcomes of the calls of the machine.
-func (c *conn) submitTransaction(t *transaction) ([]batch.Outcome, error) {
-	m, err := c.machineThat(func(m *machine) bool { return m.hasBatch })
-	if err != nil {
-		return nil, err
-	}
-	if !m.hasBatch {
-		return nil, errorf("EXECABORT transactions need version 6 of the language: " +
-			"run tidelock script upgrade")
-	}
-	b := batch.Batch{IsTransaction: true, Items: t.checks}
-	for _, s := range t.steps {
-		if s.run == nil {
-			c.track(s.keys)
-			b.Items = append(b.Items, s.item(batch.Command))
+// submitTransactions runs transactions as one, and returns the outcomes of their calls of the
+// machine. Only the first may have checks.
+func (c *conn) submitTransactions(all []transaction) ([]batch.Outcome, error) {
+	b := batch.Batch{IsTransaction: true, Items: all[0].checks}
+	var serves []int // the places of the calls of serveCommand
+	for _, t := range all {
+		for _, s := range t.steps {
+			if s.run == nil {
+				c.track(s.keys)
+				b.Items = append(b.Items, s.item(batch.Command))
+			}
+		}
+		wakes := func(s step) bool { return s.run == nil && c.servesAfter([]call{s.call}) }
+		if slices.ContainsFunc(t.steps, wakes) && len(b.Items) < batch.MaxItems &&
+			t.bytes+serveBytes <= c.server.maxBatchBytes {
+			b.Items, serves = append(b.Items, serveItem()), append(serves, len(b.Items))
 		}
 	}
 	writes := slices.ContainsFunc(b.Items, func(i batch.Item) bool { return i.Kind.IsCommand() })
-	end := len(b.Items)
-	wakes := func(s step) bool { return s.run == nil && c.servesAfter([]call{s.call}) }
-	if slices.ContainsFunc(t.steps, wakes) && end < batch.MaxItems &&
-		t.bytes+serveBytes <= c.server.maxBatchBytes {
-		b.Items = append(b.Items, serveItem())
-	}
-	stop := c.watchCalls(false, writes) // it may read, and then delete
-	outcomes, _, err := c.submitServing(b, end-len(t.checks), func(i int) bool { return i == end })
-	stop()
-	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == "limit" {
-		return nil, errorf("EXECABORT Transaction discarded because of: ERR %s", f.Message)
-	}
-	i := slices.IndexFunc(t.steps, func(s step) bool { return s.run == nil })
-	if err != nil && i >= 0 {
-		err = c.recheck(t.steps[i].function, err) // the first call has the oldest description
-	}
+	defer c.watchCalls(false, writes)() // it may read, and then delete
+	outcomes, _, err := c.submitServing(b, len(b.Items)-len(all[0].checks)-len(serves),
+		func(i int) bool { return slices.Contains(serves, i) })
 	return outcomes, err
 }
