@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/govalue"
 	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
@@ -25,6 +26,9 @@ const feedBytes = 16 << 10
 
 // stallPause is the time before a feed that has stalled is read again.
 const stallPause = 100 * time.Millisecond
+
+// drainPause is the time between two looks at a feed that is behind.
+const drainPause = time.Millisecond
 
 // hub passes the events of the machine and the changes of its keys to connections.
 type hub struct {
@@ -55,6 +59,7 @@ type feed struct {
 	feedKey
 	from      core.Index    // the feed misses no event from this index on
 	delivered atomic.Uint64 // the index of the newest event that was passed on
+	next      api.Place     // the position of the first event that was not
 	conns     map[*conn]bool
 	trackers  map[*tracker]bool
 	stop      context.CancelFunc
@@ -142,7 +147,8 @@ func (c *conn) leaveFeeds() {
 	changed := changedCounts{}
 	for kind, names := range c.channels {
 		for name := range names {
-			c.removeSubscription(channel{kind, name}, changed)
+			c.uncountSubscription(channel{kind, name}, changed)
+			c.removeSubscription(channel{kind, name})
 		}
 	}
 	c.uncountIfIdle()
@@ -165,7 +171,7 @@ func (h *hub) start(key feedKey, from core.Index) *feed {
 	ctx, stop := context.WithCancel(key.withUser(context.Background()))
 	f := &feed{
 		feedKey: key, from: from, conns: map[*conn]bool{}, trackers: map[*tracker]bool{}, stop: stop,
-		counts: map[channel]int{}, holder: rand.Int64N(value.MaxInteger),
+		counts: map[channel]int{}, holder: rand.Int64N(value.MaxInteger), next: api.Place{Index: from},
 	}
 	h.feeds[key] = f
 	h.running.Go(func() { // ends with stop, or when the user loses the right
@@ -217,6 +223,27 @@ func (h *hub) follow(ctx context.Context, f *feed, from api.Place) {
 	}
 }
 
+// drain waits until a feed has passed on the events that were committed before the call, or until
+// ctx ends.
+func (h *hub) drain(ctx context.Context, f *feed) {
+	r := core.Request{Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Linearizable}
+	for last := core.Index(0); ; r.Level, r.AtLeast = core.Stale, last {
+		h.mu.Lock()
+		at := f.next
+		h.mu.Unlock()
+		r.Data, _ = value.FromAny(nil, []any{ // they are valid values
+			reserved.Events, f.topic, int64(at.Index), 1, int64(at.Number),
+		})
+		reply, err := api.Do(f.withUser(ctx), h.service, r)
+		page, _ := govalue.Decode[eventPage](reply.Result.Value) // after an error, it is empty
+		last = cmp.Or(last, reply.Index)
+		isLeft := err == nil && len(page.Events) > 0 && page.Events[0].Index <= int64(last)
+		if !isLeft || sleep.For(ctx, drainPause) != nil {
+			return
+		}
+	}
+}
+
 // end ends a feed, and the connections that still depend on it. The caller holds mu.
 func (h *hub) end(f *feed) {
 	f.stop()
@@ -231,6 +258,7 @@ func (h *hub) end(f *feed) {
 func (h *hub) deliver(f *feed, e api.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	f.next = e.Next
 	switch {
 	case e.Kind == api.Alive:
 	case e.Kind == api.Lost && f.isKeys:

@@ -118,6 +118,18 @@ func TestSubscriptions(t *testing.T) {
 	})
 }
 
+func TestCountedMessageArrivesBeforeTheEndOfItsSubscription(t *testing.T) {
+	withRedis(t, func(n *node) {
+		c, publisher := n.dial(), n.dial()
+		c.say("subscribe a", "*3 $9 subscribe $1 a :1")
+		n.lag.Store(2000)
+		publisher.say("publish a x", ":1")
+		c.say("unsubscribe a a", "")
+		publisher.say("pubsub numsub a", "*2 $1 a :0")
+		c.hear(time.Second, "*3 $7 message $1 a $1 x"+strings.Repeat(" *3 $11 unsubscribe $1 a :0", 2))
+	})
+}
+
 func TestSubscribersAndWorkersWaitAsLongAsCommands(t *testing.T) {
 	config := Config{Timeout: time.Minute}
 	withConfig(t, config, scripting.NewestRedis(), scripting.NewestLanguage, func(n *node) {

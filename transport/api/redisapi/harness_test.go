@@ -17,6 +17,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/scripting"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/apitest"
 )
@@ -32,6 +33,7 @@ type node struct {
 	lose    atomic.Int64 // so many of the next ones are applied, but their outcome is unknown
 	late    atomic.Int64 // the next one is applied, and answered after so many milliseconds
 	slow    atomic.Int64 // the next query runs for so many milliseconds, unless it is abandoned
+	lag     atomic.Int64 // the next page of a feed is answered after so many milliseconds
 	ended   atomic.Int64 // slow queries that were abandoned
 
 	noRoom    atomic.Bool                         // the leader refuses all commands
@@ -174,6 +176,9 @@ func (n *node) Submit(requests []core.Request) {
 		if r.Kind == core.RequestQuery && n.slow.Load() > 0 {
 			go n.runSlowly(r, n.slow.Swap(0))
 			continue
+		}
+		if bytes.HasPrefix(r.Data, []byte("\x95\xa7"+reserved.Events)) && n.lag.Load() > 0 {
+			r.Caller = delayed{r.Caller, time.Duration(n.lag.Swap(0)) * time.Millisecond}
 		}
 		if r.Kind == core.RequestSession {
 			if f := n.onCommand.Load(); f != nil {

@@ -1,6 +1,7 @@
 package redisapi
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -114,18 +115,35 @@ func (c *conn) unsubscribeFrom(kind int, names []string) error {
 	if len(names) == 0 {
 		c.confirm(kindPrefixes[kind]+"unsubscribe", nil, c.confirmed(kind))
 	}
-	changed, left := changedCounts{}, make([]int, len(names))
+	c.stopCounting(kind, names)
+	left := make([]int, len(names))
 	for i, name := range names {
-		c.removeSubscription(channel{kind, name}, changed)
+		c.removeSubscription(channel{kind, name})
 		left[i] = c.confirmed(kind)
 	}
 	c.uncountIfIdle()
 	c.flush() // no message may follow the confirmation
-	_ = c.announce(changed, leaveTime)
 	for i, name := range names {
 		c.confirm(kindPrefixes[kind]+"unsubscribe", new(nameOf(kind, name)), left[i])
 	}
 	return nil
+}
+
+// stopCounting takes subscriptions out of the counts, and waits for the messages that have counted
+// them.
+func (c *conn) stopCounting(kind int, names []string) {
+	changed := changedCounts{}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		c.uncountSubscription(channel{kind, name}, changed)
+	}
+	if c.announce(changed, leaveTime) != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(c.server.ctx, c.server.config.Timeout)
+	defer cancel()
+	for f := range changed {
+		c.server.hub.drain(ctx, f)
+	}
 }
 
 // uncountIfIdle takes a connection without subscriptions out of the quota of its user.
@@ -165,13 +183,22 @@ func (c *conn) addSubscription(ch channel, s subscription, changed changedCounts
 	s.feed.count(ch, 1, changed)
 }
 
-func (c *conn) removeSubscription(ch channel, changed changedCounts) {
+func (c *conn) uncountSubscription(ch channel, changed changedCounts) {
+	h := c.server.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if c.channels[ch.kind][ch.name] {
+		h.subscribers[ch.kind][ch.name][c].feed.count(ch, -1, changed)
+	}
+}
+
+// removeSubscription follows uncountSubscription.
+func (c *conn) removeSubscription(ch channel) {
 	h, kind, name := c.server.hub, ch.kind, ch.name
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if c.channels[kind][name] {
 		c.subscribed.free(subscriptionBytes + len(name))
-		h.subscribers[kind][name][c].feed.count(ch, -1, changed)
 	}
 	delete(c.channels[kind], name)
 	if len(c.channels[kind]) == 0 {

@@ -82,7 +82,8 @@ func (c *conn) runBlocking(one *call) error {
 // eventPage is the result of reserved.Events.
 type eventPage struct {
 	Events []struct {
-		Value any `msgpack:"value"`
+		Index int64 `msgpack:"index"`
+		Value any   `msgpack:"value"`
 	} `msgpack:"events"`
 	Next []int64 `msgpack:"next"` // the index and the number of the next event
 }
