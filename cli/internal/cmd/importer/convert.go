@@ -33,6 +33,10 @@ func (b *binder) convert(f field, t *valuetype.Type, row *rowfile.Row) (_ []byte
 		return b.parse(text, b.number, row)
 	case f.as == asJSON:
 		return b.parse(text, b.anything, row)
+	case f.IsCell && isRounded(text, t):
+		return nil, fmt.Errorf("a spreadsheet has rounded %q, and its last digits are lost; format the "+
+			"column as text there and export it again, or add --type %s or --type %s if it is exact", text,
+			quote.Shell(f.column+"="+asNumber), quote.Shell(f.column+"="+asText))
 	case isExpires(f.Name) && !f.isInner && t.Accepts([]byte(zero)),
 		t.IsTime() && !t.Accepts(f.Value):
 		b.buf, err = appendMilliseconds(b.buf, strings.TrimSpace(string(text)))
@@ -74,6 +78,18 @@ func errCell(t *valuetype.Type, text []byte, err error) error {
 // spreadsheetNumber matches a number as people and spreadsheets write it.
 var spreadsheetNumber = quote.Pattern(`^[-+−(]?(\p{Sc}\p{Zs}?)?-?` +
 	`((\d+|\d{1,3}([.,'’\p{Zs}]\d{3})+)([.,]\d*)?|[.,]\d+)([eE][-+]?\d+)?(\p{Zs}?[%\p{Sc}])?\)?$`)
+
+// roundedInteger matches an integer of 12 to 30 digits as a spreadsheet shows and saves it.
+var roundedInteger = quote.Pattern(`^\s*-?[1-9]([.,]\d{1,10})?E\+(1[1-9]|2\d)\s*$`)
+
+// isRounded reports whether a cell may be an id that has lost digits. A parameter that takes
+// fractions and no text gets a measurement.
+func isRounded(text []byte, t *valuetype.Type) bool {
+	if len(text) > maxNumber || !bytes.Contains(text, []byte("E+")) || !roundedInteger().Match(text) {
+		return false
+	}
+	return t.Accepts([]byte(emptyText)) || !t.Accepts(value.AppendNumber(nil, 0.5))
+}
 
 // maxNumber bounds the text that may be a number, in bytes.
 const maxNumber = 40

@@ -38,19 +38,20 @@ const defaultBatch = 4096
 // options are the options of the command.
 type options struct {
 	connect.Options
-	file       string // -: standard input
-	format     rowfile.Format
-	commands   []string         // NAME or MAP=NAME
-	codePage   *charmap.Charmap // nil: UTF-8
-	columns    columns
-	batch      int    // maximum rows per batch
-	checkpoint string // empty: the import cannot be resumed
-	resume     bool
-	keepGoing  bool
-	allowEmpty bool
-	isDryRun   bool
-	unknown    string // for a batch whose key has expired: again or skip
-	meter      *progress.Meter
+	file        string // -: standard input
+	format      rowfile.Format
+	commands    []string         // NAME or MAP=NAME
+	codePage    *charmap.Charmap // nil: UTF-8
+	columns     columns
+	batch       int    // maximum rows per batch
+	checkpoint  string // empty: the import cannot be resumed
+	resume      bool
+	keepGoing   bool
+	allowEmpty  bool
+	allowTotals bool
+	isDryRun    bool
+	unknown     string // for a batch whose key has expired: again or skip
+	meter       *progress.Meter
 }
 
 // New returns the command.
@@ -97,6 +98,8 @@ func flags() []cli.Flag {
 		&cli.BoolFlag{Name: "dry-run", Aliases: []string{"plan"}, DisableDefaultText: true,
 			EnvVars: []string{program.PlanVariable},
 			Usage:   "check the file and print its warnings, but send nothing"},
+		&cli.BoolFlag{Name: "allow-totals", DisableDefaultText: true,
+			Usage: "import the last row of CSV although it looks like a row of totals"},
 		&cli.BoolFlag{Name: "keep-going", DisableDefaultText: true,
 			Usage: "print and skip rows that the machine refuses"},
 		&cli.BoolFlag{Name: "resume", DisableDefaultText: true, Usage: "continue from the checkpoint"},
@@ -121,7 +124,8 @@ func parse(c *cli.Context, common connect.Options) (o options, err error) {
 		Options: common, file: c.Args().First(), commands: c.StringSlice("command"),
 		isDryRun: c.Bool("dry-run"), batch: c.Int("batch"), checkpoint: c.String("checkpoint"),
 		resume: c.Bool("resume"), keepGoing: c.Bool("keep-going"), unknown: c.String("unknown"),
-		allowEmpty: c.Bool("allow-empty"), meter: progress.New(common.Err),
+		allowEmpty: c.Bool("allow-empty"), allowTotals: c.Bool("allow-totals"),
+		meter: progress.New(common.Err),
 	}
 	if o.file != "-" {
 		info, err := os.Stat(o.file)
@@ -189,7 +193,9 @@ func (o options) report(r imported, err error) error {
 			Message: fmt.Sprintf("rows imported: %d; refused and left out: %d", r.Rows, r.Refused)}
 	}
 	if bad, ok := errors.AsType[*rowfile.LineError](err); ok {
+		all, _ := errors.AsType[badRows](err)
 		err = o.Report(&core.Failure{Code: "bad_row", Message: bad.Error()}, bad.Line)
+		all.printFurther(o.Err)
 		fmt.Fprintln(o.Err, "the input has a bad row, so nothing was sent")
 		return err
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/servertest"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -157,14 +158,13 @@ func TestImportWaitsForNodesThatAreStarting(t *testing.T) {
 	c.fails(exit.OK, "OK rows=1", "import", write(t, "rows.csv", "key,value\na,1\n"))
 }
 
-func TestSummaryRowIsPointedOut(t *testing.T) {
+func TestRowOfTotalsNeedsAFlag(t *testing.T) {
 	t.Parallel()
 	c := start(t, "")
 	c.input = "key,value\na,\"1\r\n2\"\nTotal,3\n"
-	c.run(exit.OK, "import", "-")
-	if want := `warning: the last row, "Total" on line 4, looks`; !strings.Contains(c.log, want) {
-		t.Errorf("got %q, want it to have %q", c.log, want)
-	}
+	c.fails(exit.Failed, `line 4: the last row, \"Total\", looks like a row of totals`, "import", "-")
+	c.exports("kv", "")
+	c.run(exit.OK, "import", "-", "--allow-totals")
 	c.exports("kv", `{"key":"Total","value":"3"}`+"\n"+`{"key":"a","value":"1\r\n2"}`+"\n")
 }
 
@@ -428,6 +428,37 @@ func TestBadRowsAreNamedByTheirLines(t *testing.T) {
 	c.input = "name,by,work\n" + strings.Repeat("slow,1,700000\n", 8) // batches end early
 	c.run(exit.OK, "import", "-", "--command=count")
 	c.counts("slow", 8)
+}
+
+func TestRefusedFileListsItsFirstBadRows(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/shop.lua")
+	c.input = "name,by\na,1\na,x\na,2\na,y\n" + strings.Repeat("a,y\n", 30)
+	c.fails(exit.Failed, `"line":3`, "import", "-", "--command=count")
+	for _, want := range []string{
+		`line 5: by: want integer, got "y"`, "line 23: the same\nthe later rows were not checked\n",
+	} {
+		if !strings.Contains(c.log, want) {
+			t.Errorf("got %s, want %s", c.log, want)
+		}
+	}
+	c.exports("counts", "")
+}
+
+func TestIDThatASpreadsheetHasRoundedIsRefused(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/shop.lua")
+	for _, input := range []string{
+		"name,by\n4.00638E+12,1\n", "name;by\n4,00638E+12;1\n", "name,by\na,4.00638E+12\n",
+	} {
+		c.input = input
+		c.fails(exit.Failed, "a spreadsheet has rounded", "import", "-", "--command=count")
+	}
+	c.run(exit.OK, "import", "-", "--command=count", "--type=by=number")
+	c.counts("a", 4006380000000)
+	if isRounded([]byte("6.02214E+23"), valuetype.OrAny("number")) {
+		t.Error("a measurement is taken for an id")
+	}
 }
 
 func TestRowThatExpiresNeedsVersion2(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc64"
 	"io"
@@ -85,7 +86,11 @@ func (o options) prepare(
 			return nil, err
 		}
 	}
-	o.warn(rows, b)
+	if line, label := rows.Summary(); line > 0 && !o.allowTotals {
+		return nil, &rowfile.LineError{Line: line, Err: fmt.Errorf("the last row, %q, looks like a "+
+			"row of totals; remove it, or add --allow-totals if it is data", label)}
+	}
+	o.warn(b)
 	q.in = bufio.NewReaderSize(io.NewSectionReader(scratch, 0, 1<<62), 64<<10)
 	return q, nil
 }
@@ -99,14 +104,10 @@ func (o options) rowsOf(text io.Reader, step string, size int64) *rowfile.Reader
 }
 
 // warn prints what may be wrong with a file that was read whole.
-func (o options) warn(rows *rowfile.Reader, b *binder) {
+func (o options) warn(b *binder) {
 	o.meter.Clear()
 	for _, warning := range b.warnings {
 		quote.Fprintf(o.Err, "warning: %s\n", warning)
-	}
-	if line, label := rows.Summary(); line > 0 {
-		quote.Fprintf(o.Err, "warning: the last row, %q on line %d, looks like a summary, and is "+
-			"imported like the others; remove it if it is not data\n", label, line)
 	}
 }
 
@@ -125,24 +126,59 @@ func (o options) errChanged() error {
 		o.file, o.checkpoint)
 }
 
-// eachCall passes the call of each row to do. Its data is valid until do returns.
+// eachCall passes the call of each row to do. Its data is valid until do returns. After a bad row
+// it only looks for further ones, and returns badRows.
 func eachCall(rows *rowfile.Reader, b *binder, do func(call) error) error {
-	for c := (call{}); ; c.row++ {
+	var bad badRows
+	for c := (call{}); len(bad) < maxBadRows; c.row++ {
 		row, err := rows.Next()
-		if err == io.EOF && c.row == 0 {
+		switch unreadable, _ := errors.AsType[*rowfile.LineError](err); {
+		case err == nil:
+		case unreadable != nil:
+			return append(bad, unreadable)
+		case bad != nil:
+			return bad
+		case err == io.EOF && c.row == 0:
 			return checkHeader(rows, b)
-		} else if err == io.EOF {
+		case err == io.EOF:
 			return nil
-		} else if err != nil {
+		default:
 			return err
 		}
 		c.line = row.Line
 		if c.data, err = b.appendCall(c.data[:0], row); err != nil {
-			return &rowfile.LineError{Line: row.Line, Err: err}
+			bad = append(bad, &rowfile.LineError{Line: row.Line, Err: err})
+		}
+		if bad != nil {
+			continue
 		}
 		if err := do(c); err != nil {
 			return err
 		}
+	}
+	return bad
+}
+
+// maxBadRows is the number of bad rows that a refusal names.
+const maxBadRows = 20
+
+// badRows is the error for the first bad rows of a file. It is not empty, and reads like the first.
+type badRows []*rowfile.LineError
+
+func (b badRows) Error() string { return b[0].Error() }
+func (b badRows) Unwrap() error { return b[0] }
+
+// printFurther prints the rows after the first. It does not repeat the reason of the row before.
+func (b badRows) printFurther(w io.Writer) {
+	for i := 1; i < len(b); i++ {
+		if b[i].Err.Error() == b[i-1].Err.Error() {
+			fmt.Fprintf(w, "line %d: the same\n", b[i].Line)
+		} else {
+			quote.Fprintf(w, "%v\n", b[i])
+		}
+	}
+	if len(b) == maxBadRows {
+		fmt.Fprintln(w, "the later rows were not checked")
 	}
 }
 
