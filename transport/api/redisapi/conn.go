@@ -223,7 +223,7 @@ func (c *conn) dispatchOwn(own command, raw [][]byte) error {
 		return wrongCount(string(c.name))
 	}
 	if string(c.name) == "exec" && c.mayJoin() {
-		c.join()
+		c.join(raw[0])
 		return nil
 	}
 	isQueued := c.tx.isOpen && own.flags&unqueued == 0
@@ -290,7 +290,8 @@ func (c *conn) dispatchCall(args [][]byte) error {
 		if next.data, err = f.appendCall(nil, args, limit); err != nil {
 			return c.recheck(f, err)
 		}
-		return c.enqueue(step{call: next}, len(next.data), cap(next.data)+c.tracker.cost(args))
+		s := step{call: next, isBrief: f.isBriefWrite(args)}
+		return c.enqueue(s, len(next.data), cap(next.data)+c.tracker.cost(args))
 	}
 	if err := c.pipeline.add(next, args, c.server.maxBatchBytes); err != nil {
 		return c.recheck(f, err)

@@ -224,23 +224,27 @@ func (h *hub) follow(ctx context.Context, f *feed, from api.Place) {
 }
 
 // drain waits until a feed has passed on the events that were committed before the call, or until
-// ctx ends.
+// it or ctx ends.
 func (h *hub) drain(ctx context.Context, f *feed) {
 	r := core.Request{Group: core.DefaultGroup, Kind: core.RequestQuery, Level: core.Linearizable}
-	for last := core.Index(0); ; r.Level, r.AtLeast = core.Stale, last {
+	var asked api.Place // the position of the last query, which has found an event there
+	for isLeft := true; isLeft; isLeft = isLeft && sleep.For(ctx, drainPause) == nil {
 		h.mu.Lock()
-		at := f.next
+		at, hasEnded := f.next, h.feeds[f.feedKey] != f
 		h.mu.Unlock()
+		if hasEnded || r.AtLeast > 0 && at.Index > r.AtLeast {
+			return
+		}
+		if at == asked {
+			continue
+		}
 		r.Data, _ = value.FromAny(nil, []any{ // they are valid values
 			reserved.Events, f.topic, int64(at.Index), 1, int64(at.Number),
 		})
 		reply, err := api.Do(f.withUser(ctx), h.service, r)
 		page, _ := govalue.Decode[eventPage](reply.Result.Value) // after an error, it is empty
-		last = cmp.Or(last, reply.Index)
-		isLeft := err == nil && len(page.Events) > 0 && page.Events[0].Index <= int64(last)
-		if !isLeft || sleep.For(ctx, drainPause) != nil {
-			return
-		}
+		asked, r.Level, r.AtLeast = at, core.Stale, cmp.Or(r.AtLeast, reply.Index)
+		isLeft = err == nil && len(page.Events) > 0 && page.Events[0].Index <= int64(r.AtLeast)
 	}
 }
 

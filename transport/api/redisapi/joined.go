@@ -16,18 +16,35 @@ const (
 	maxJoinedTxnBytes = 64 << 10
 )
 
+// briefWrites are the commands of the machine redis whose reply is a status or a number, if no
+// argument is GET. Only those are joined, so that no reply is refused for the size of others.
+var briefWrites = []string{
+	"append", "decr", "decrby", "del", "expire", "expireat", "hdel", "hincrby", "hincrbyfloat",
+	"hmset", "hset", "hsetnx", "incr", "incrby", "incrbyfloat", "lpush", "lrem", "lset", "ltrim",
+	"mset", "msetnx", "persist", "pexpire", "pexpireat", "psetex", "publish", "rpush", "sadd",
+	"set", "setbit", "setex", "setnx", "srem", "unlink", "xack", "xadd", "xdel", "xtrim", "zadd",
+	"zincrby", "zrem", "zremrangebylex", "zremrangebyrank", "zremrangebyscore",
+}
+
+// isBriefWrite reports whether a call of a function with these arguments is one of briefWrites.
+func (f *function) isBriefWrite(args [][]byte) bool {
+	isGet := func(arg []byte) bool { return bytes.EqualFold(arg, []byte("get")) }
+	return f.isRedis && slices.Contains(briefWrites, f.Name) && !slices.ContainsFunc(args, isGet)
+}
+
 // joined has the transactions whose EXEC is not answered yet.
 type joined struct {
 	all     []transaction
 	offsets []int // of their replies in conn.w
 	bytes   int
+	steps   int
+	word    string // EXEC as the client has written it
 }
 
-// mayJoin reports whether the open transaction can share an entry. One that reads or takes does
-// not: its reply may be large, and must not be refused for the size of others.
+// mayJoin reports whether the open transaction can share an entry.
 func (c *conn) mayJoin() bool {
 	t := &c.tx
-	staysAlone := func(s step) bool { return s.run != nil || s.IsQuery || s.mayTake }
+	staysAlone := func(s step) bool { return !s.isBrief || s.isWaker && c.session.mayNotServe }
 	isPlain := len(t.steps) > 0 && len(t.checks) == 0 && !t.hasFailed &&
 		!slices.ContainsFunc(t.steps, staysAlone)
 	size := c.joined.bytes + t.bytes + maxJoined*serveBytes
@@ -38,11 +55,11 @@ func (c *conn) mayJoin() bool {
 }
 
 // join is EXEC for a transaction that mayJoin.
-func (c *conn) join() {
+func (c *conn) join(word []byte) {
 	c.w.end()
 	j := &c.joined
 	j.all, j.offsets = append(j.all, c.tx), append(j.offsets, len(c.w.buf))
-	j.bytes += c.tx.bytes
+	j.bytes, j.steps, j.word = j.bytes+c.tx.bytes, j.steps+len(c.tx.steps), string(word)
 	c.endTransaction()
 	if len(j.all) == maxJoined {
 		c.runJoined()
@@ -72,12 +89,12 @@ func (c *conn) runJoined() {
 	}
 	c.w.start = len(c.w.buf)
 	c.w.hold.Set(cap(c.w.buf))
-	c.logSlowCommand([]string{"exec"}, began)
+	c.logSlowCommand([]string{j.word}, began)
 }
 
 // submitJoined returns the function that answers each of the transactions, in their order.
 func (c *conn) submitJoined(j *joined) (answer func(*transaction) error) {
-	if len(j.all) == 1 || c.work.Take(callCopies*j.bytes, j.bytes) != nil {
+	if len(j.all) == 1 || c.work.Take(callCopies*j.bytes+j.steps*callBytes, j.bytes) != nil {
 		return c.runTransaction
 	}
 	outcomes, err := c.submitTransactions(j.all)

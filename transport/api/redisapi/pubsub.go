@@ -139,7 +139,7 @@ func (c *conn) stopCounting(kind int, names []string) {
 	if c.announce(changed, leaveTime) != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(c.server.ctx, c.server.config.Timeout)
+	ctx, cancel := context.WithTimeout(c.server.draining, c.server.config.Timeout)
 	defer cancel()
 	for f := range changed {
 		c.server.hub.drain(ctx, f)

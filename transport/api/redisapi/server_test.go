@@ -1,6 +1,7 @@
 package redisapi
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"strings"
@@ -168,6 +169,8 @@ func TestPipelinedTransactionsShareAnEntry(t *testing.T) {
 			"+OK +QUEUED *1 :5 :6 +OK +QUEUED *1 :7 +OK +QUEUED +QUEUED *2 $1 7 :8")
 		wantEntries(2, one+"multi; incr; exec; "+one+"ping",
 			"+OK +QUEUED *1 :9 +OK -ERR wrong … -EXECABORT … +OK +QUEUED *1 :10 +PONG")
+		wantEntries(2, "multi; set k a GET; exec; multi; set k b GET; exec",
+			"+OK +QUEUED *1 $-1 +OK +QUEUED *1 $1 a")
 		c.say(one+"watch n; "+one+"select 1; "+one+"select 0",
 			"+OK +QUEUED *1 :11 +OK +OK +QUEUED *1 :12 +OK +OK +QUEUED *1 :1 +OK")
 		var replies string
@@ -178,14 +181,21 @@ func TestPipelinedTransactionsShareAnEntry(t *testing.T) {
 	})
 }
 
-func TestJoinedTransactionBeyondALimitFailsAlone(t *testing.T) {
-	withRedis(t, func(n *node) {
-		c := n.dial()
-		c.say("setrange page 4194303 x", ":4194304")
-		c.say("multi; incr n; exec; multi; incr n; "+strings.Repeat("set page x get; setrange page "+
-			"4194303 x; ", 9)+"exec; multi; incr n; exec",
-			"+OK +QUEUED *1 :1 +OK … -EXECABORT … +OK +QUEUED *1 :2")
-	})
+func TestJoinedTransactionsThatAreRefusedRunOneByOne(t *testing.T) {
+	for _, code := range []string{codeLimit, core.CodeForbidden} {
+		withRedis(t, func(n *node) {
+			c := n.dial()
+			c.say("incr n", ":1")
+			n.onCommand.Store(new(func(r *core.Request) {
+				if bytes.Contains(r.Data, []byte("costly")) {
+					r.Caller.Replied(r.Token, core.Reply{Result: core.Result{Failure: &core.Failure{Code: code}}})
+					r.Caller, r.Data = unheard{}, nil
+				}
+			}))
+			c.say("multi; incr n; exec; multi; incr n; incr costly; exec; multi; incr n; exec",
+				"+OK +QUEUED *1 :2 +OK +QUEUED +QUEUED -… +OK +QUEUED *1 :3")
+		})
+	}
 }
 
 func TestBlockedClientIsServedBetweenJoinedTransactions(t *testing.T) {
@@ -194,6 +204,10 @@ func TestBlockedClientIsServedBetweenJoinedTransactions(t *testing.T) {
 		blocked.say("blpop l 0", "")
 		c.say("multi; rpush l a; exec; multi; del l; exec", "+OK +QUEUED *1 :1 +OK +QUEUED *1 :0")
 		blocked.hear(time.Second, "*2 $1 l $1 a")
+		c.say("xgroup create s g $ mkstream", "+OK")
+		blocked.say("xreadgroup group g me block 0 streams s >", "")
+		c.say("multi; set s x; exec; multi; del s; xadd s 1-1 a b; exec", "+OK … *2 :1 $3 1-1")
+		blocked.hear(time.Second, "-UNBLOCKED the stream key no longer exists")
 	})
 }
 

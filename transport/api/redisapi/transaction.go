@@ -28,7 +28,8 @@ type transaction struct {
 // step is a queued command: a call of the machine, or else run.
 type step struct {
 	call
-	run func()
+	run     func()
+	isBrief bool // see briefWrites
 }
 
 // endTransaction forgets the transaction and the watched keys.
@@ -224,16 +225,18 @@ func (c *conn) replyToTransaction(t *transaction, outcomes []batch.Outcome) []ba
 func (c *conn) submitTransactions(all []transaction) ([]batch.Outcome, error) {
 	b := batch.Batch{IsTransaction: true, Items: all[0].checks}
 	var serves []int // the places of the calls of serveCommand
-	for _, t := range all {
+	wakes := func(s step) bool { return s.run == nil && c.servesAfter([]call{s.call}) }
+	for i, t := range all {
 		for _, s := range t.steps {
 			if s.run == nil {
 				c.track(s.keys)
 				b.Items = append(b.Items, s.item(batch.Command))
 			}
 		}
-		wakes := func(s step) bool { return s.run == nil && c.servesAfter([]call{s.call}) }
-		if slices.ContainsFunc(t.steps, wakes) && len(b.Items) < batch.MaxItems &&
-			t.bytes+serveBytes <= c.server.maxBatchBytes {
+		// The next transaction could hide that this one has replaced a stream.
+		isDue := slices.ContainsFunc(t.steps, wakes) ||
+			i+1 < len(all) && slices.ContainsFunc(all[i+1].steps, wakes)
+		if isDue && len(b.Items) < batch.MaxItems && t.bytes+serveBytes <= c.server.maxBatchBytes {
 			b.Items, serves = append(b.Items, serveItem()), append(serves, len(b.Items))
 		}
 	}
