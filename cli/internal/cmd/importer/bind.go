@@ -150,6 +150,9 @@ func (b *binder) bind(c *command) (err error) {
 	if err == nil && (len(b.fields) == 0 || !slices.EqualFunc(c.fields, b.fields, isSame)) {
 		err = c.assign(b.fields)
 	}
+	if err != nil {
+		c.fields = c.fields[:0] // the next row is assigned anew
+	}
 	return err
 }
 

@@ -60,7 +60,7 @@ func (o options) prepare(
 	q, out := new(queue), bufio.NewWriterSize(scratch, 64<<10)
 	var sum uint64
 	rows := o.rowsOf(again, "checking", in.size)
-	err = eachCall(rows, b, func(c call) error {
+	err = eachCall(ctx, rows, b, func(c call) error {
 		q.total++
 		if at.isDone(c.row) {
 			sum += c.sum()
@@ -70,7 +70,7 @@ func (o options) prepare(
 		record := binary.AppendUvarint(out.AvailableBuffer(), uint64(c.row))
 		record = binary.AppendUvarint(binary.AppendUvarint(record, uint64(c.line)), uint64(len(c.data)))
 		_, err := out.Write(append(record, c.data...))
-		return cmp.Or(err, ctx.Err())
+		return err
 	})
 	if err = cmp.Or(err, out.Flush()); err != nil {
 		return nil, err
@@ -128,11 +128,13 @@ func (o options) errChanged() error {
 
 // eachCall passes the call of each row to do. Its data is valid until do returns. After a bad row
 // it only looks for further ones, and returns badRows.
-func eachCall(rows *rowfile.Reader, b *binder, do func(call) error) error {
+func eachCall(ctx context.Context, rows *rowfile.Reader, b *binder, do func(call) error) error {
 	var bad badRows
 	for c := (call{}); len(bad) < maxBadRows; c.row++ {
 		row, err := rows.Next()
 		switch unreadable, _ := errors.AsType[*rowfile.LineError](err); {
+		case ctx.Err() != nil:
+			return ctx.Err()
 		case err == nil:
 		case unreadable != nil:
 			return append(bad, unreadable)
