@@ -184,8 +184,8 @@ const (
 		"rollback = function(to) life:set(life:get() - to) end,"
 	listField = "migrations = (function(list) " +
 		"local function negate() life:set(0 - (life:get() or 0)) end " +
-		"for i = 1, %d do list[i] = { name = 'm' .. i, migrate = negate, rollback = negate } end " +
-		"return list end)({}),"
+		"for i = 1, %d do list[#list + 1] = " +
+		"{ name = 'm' .. i, migrate = negate, rollback = negate } end return list end)({ %s }),"
 	maxListed = 20
 )
 
@@ -203,7 +203,11 @@ func push(m *mix, c *Client) *Operation {
 	}
 	version, fields := running.Version+1, ""
 	if max(language, running.Language) >= ledgerLanguage {
-		language, fields = ledgerLanguage, fmt.Sprintf(listField, min(version/2, maxListed))
+		start := ""
+		if running.Language < ledgerLanguage { // it may have oldFields
+			start = fmt.Sprintf("{ name = 'start', since = %d }", running.Version)
+		}
+		language, fields = ledgerLanguage, fmt.Sprintf(listField, min(version/2, maxListed), start)
 	} else if c.w.Options.Votes != VotesOfDisks { // or the feature level refuses them
 		fields = oldFields
 	}

@@ -18,7 +18,8 @@ var applicationLua string
 func applicationIn(version int, language uint32) scripting.Source {
 	edits := []string{"version = 1\n", fmt.Sprintf("version = %d\n", version)}
 	if language >= ledgerLanguage {
-		edits = append(edits, "convert = { rows = convert }", "migrations = migrations()")
+		edits = append(edits, "convert = { rows = convert }",
+			"migrations = migrations(), limits = { steps = 20000000 }") // for rowsToFill
 	}
 	text := strings.NewReplacer(edits...).Replace(applicationLua)
 	return scripting.Source{Name: "application.lua", Text: []byte(text)}
