@@ -138,6 +138,8 @@ func TestReleasedRedisIsPushed(t *testing.T) {
 	t.Setenv("RAFT_TOKEN", text(t, dir, "secrets/root"))
 	c := programs.Restored(t, 1, filepath.Join(dir, "backup.snap"))
 	c.Client(t, "script", "show").Want(t, exit.OK, "of redis is available")
+	c.Client(t, "script", "push", "redis").Want(t, exit.Failed, "cluster upgrade")
+	c.Client(t, "cluster", "upgrade").Want(t, exit.OK, "OK")
 	c.Client(t, "script", "push", "redis").Want(t, exit.OK, "OK version=6")
 	c.Client(t, "get", "p16").Want(t, exit.OK, "700")
 }

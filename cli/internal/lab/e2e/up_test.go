@@ -109,7 +109,7 @@ func TestUpRunsACluster(t *testing.T) {
 	l.up(t, "logs 2 --lines 1000", exit.OK, "node is stopping")
 	l.up(t, "start 2", exit.Unavailable, "no cluster is running")
 
-	l.up(t, "--config "+l.config+" --store bbolt", exit.Usage, "kept by store wal")
+	l.up(t, "--config "+l.config+" --cluster other", exit.Usage, "other")
 	l.up(t, "status", exit.Unavailable, "no cluster is running")
 	l.up(t, "", exit.OK, "as before: --config")
 	wantHTTP(t, `200 {"value":"v"`, l.gateway, "/get?key=k")
