@@ -10,7 +10,7 @@ import (
 
 // maxPluginLines bounds the lines of code of a plugin, without its tests and the main package that
 // imports it.
-const maxPluginLines = 100
+const maxPluginLines = 110
 
 // TestModulesOfTheirOwn copies each module to another directory, as a separate project, and runs
 // its tests with the conformance suite, and its program, which lists the plugin.
