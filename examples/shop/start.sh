@@ -22,10 +22,11 @@ node --eval "require('./build/mocks.js').serve('$site')" &
 tidelock up --config config.ini
 
 if [ ! -e cluster/root.token ]; then
-	tidelock call stock tea 350 20
-	tidelock call stock cups 1200 3
-	tidelock call stock samovar 25000 1
-	./access.sh cluster
+	./access.sh cluster # a node with an issuer takes no command before that
+	stock() { RAFT_TOKEN=$(<cluster/root.token) tidelock call stock "$@"; }
+	stock tea 350 20
+	stock cups 1200 3
+	stock samovar 25000 1
 fi >/dev/null
 
 PYTHONPATH=build RAFT_TOKEN=$(<cluster/worker.token) \
