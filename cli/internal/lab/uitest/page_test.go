@@ -125,14 +125,14 @@ func events(c *cluster, b *browser) {
 
 func scriptPushed(c *cluster, b *browser) {
 	b.view("machine")
-	b.see("#machine-name", "kv version 4")
+	b.see("#machine-name", "kv version 5")
 	script, err := filepath.Abs("testdata/greet.lua")
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	c.run("client", "script", "push", "--timeout", "1m", script)
 	b.t.Log("script pushed:", b.see("#machine-name, #commands :is(h3, label)",
-		"^kv version 5 greet who count$"))
+		"^kv version 6 greet who count$"))
 	b.call("greet", "you\t2", `"hello hello you"`)
 	b.await(`document.querySelector("#commands input").placeholder`, "^string$")
 	b.call("greet", "7\t1", `"hello 7"`)
@@ -140,7 +140,7 @@ func scriptPushed(c *cluster, b *browser) {
 	b.look("pushed")
 	b.view("script")
 	b.see("#timer-state, #timer-rows", `^2 timers .* in \d+ h greet \["you",0\] .*\["7",0\]$`)
-	b.see("#files", `^kv version 5, .* kv.lua -- The next version`)
+	b.see("#files", `^kv version 6, .* kv.lua -- The next version`)
 	b.see("#files .lua-keyword", "function .* end")
 	b.look("script")
 	b.view("keys")

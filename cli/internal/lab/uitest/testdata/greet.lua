@@ -5,7 +5,7 @@ local greeted = state.map("greeted")
 
 return {
   name = "kv",
-  version = 5,
+  version = 6,
 
   commands = {
     --- Greets somebody.
