@@ -43,11 +43,13 @@ func withScript(t *testing.T, script string, language uint32, test func(n *node)
 		}
 		n := &node{Node: apitest.NewNode(m), t: t, lines: make(chan string, 10_000)}
 		n.streams = api.NewStreams(n)
+		defer func() {
+			n.streams.Close()
+			if err := m.Close(); err != nil {
+				t.Error(err)
+			}
+		}()
 		test(n)
-		n.streams.Close()
-		if err := m.Close(); err != nil {
-			t.Error(err)
-		}
 	})
 }
 

@@ -18,15 +18,22 @@ import (
 
 // The second watcher reads an entry between two waiting queries, before Streams has seen it.
 func TestNewWatcherDelaysNoOther(t *testing.T) {
-	withNode(t, func(n *node) {
-		n.watch(api.Topic{Name: "a"})
-		n.expect("alive 1.0")
-		n.do("emit", "b", 1)
-		synctest.Wait()
-		n.do("emit", "a", 1)
-		n.watch(api.Topic{Name: "b"})
-		n.expect("alive 3.0", `{"index":2,"number":0,"topic":"a","value":1} 2.1`)
-	})
+	for _, lacksNews := range []bool{false, true} {
+		withServer(t, func(n *node, c *counted) {
+			c.lacksNews.Store(lacksNews)
+			n.streams.Close()
+			n.streams = api.NewStreams(c)
+			n.watch(api.Topic{Name: "a"})
+			n.expect("alive 1.0")
+			for range 6 { // the rounds then pause
+				n.do("emit", "b", 1)
+				synctest.Wait()
+			}
+			n.do("emit", "a", 1)
+			n.watch(api.Topic{Name: "b"})
+			n.expect("alive 8.0", `{"index":7,"number":0,"topic":"a","value":1} 7.1`)
+		})
+	}
 }
 
 // Only tick becomes an entry, so the count equals the index.

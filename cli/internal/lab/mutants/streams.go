@@ -26,7 +26,7 @@ var streams = []Mutant{
 		Name: "a new stream hides an entry from those that wait", File: "transport/api/tail.go",
 		Old:  "= s.oldest+1,",
 		New:  "= s.applied+1,",
-		Test: "TestEveryClientLearnsOfAnEntryInTime", Package: "transport/api",
+		Test: "TestNewWatcherDelaysNoOther", Package: "transport/api",
 	}, {
 		Name: "a watcher that comes during a query misses its news", File: "transport/api/news.go",
 		Old:  "range is.added {\n\t\tis.advance(in, end)",
