@@ -6,8 +6,8 @@ package core
 type BackupRequest struct {
 	Stream uint64 `json:"stream"` // random ID chosen by the client
 	Piece  uint64 `json:"piece"`
-	// Format is the newest version of the file (persist/backup) that the client can read. Only nodes
-	// of 0.9 read it, and take zero for 1.
+	// Format is the newest version of the file (persist/backup) that the client can read. Nodes of
+	// 0.9 take zero for 1. Later nodes read it only for an export, to choose its format.
 	Format int `json:"format,omitzero"`
 
 	// Passes, unless it is zero, makes the stream an export: it has the rows of Collection that many

@@ -21,10 +21,10 @@ type Server interface {
 }
 
 // Protocol describes how the connections of a Server begin. All servers of a node share one
-// address: the first two bytes of a connection decide which of them serves it.
+// address: the server with the longest match in First serves a connection.
 type Protocol struct {
 	Name    string   // for people, such as HTTP/1.1
-	First   []string // the possible first two bytes of its connections; empty: any
+	First   []string // the possible first bytes of its connections; empty: any
 	Full    []byte   // sent to a connection that exceeds the limit
 	Address string   // host:port of a dedicated listener; empty: the shared one
 

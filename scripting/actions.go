@@ -173,7 +173,11 @@ func noteRollback(name string, a *requests.Arguments) string {
 
 // noteTarget describes a command whose arguments are a verb and an id.
 func noteTarget(name string, a *requests.Arguments) string {
-	return fmt.Sprintf("%s %s %s", name[1:], a.Text(state.MaxName), a.Text(requests.MaxCallID))
+	note := fmt.Sprintf("%s %s %s", name[1:], a.Text(state.MaxName), a.Text(requests.MaxCallID))
+	if name == names.Timers && a.Left() > 0 {
+		note += fmt.Sprintf(" and %d more", a.Left())
+	}
+	return note
 }
 
 // The tests for commands that need no user; see also isSeed.

@@ -21,6 +21,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/stored"
 	"github.com/tidelock-raft/tidelock/scripting/value"
 	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
+	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
 )
 
 // SnapshotRow is a row of a collection. Its fields are encoded by package value, or empty if the
@@ -38,19 +39,19 @@ type SnapshotRow struct {
 // for damage.
 //
 // Rows are ordered by owner and key, and each is followed by those that it owns. They are kept in
-// scratch, an empty file, and can be read several times; count is an upper bound of their number.
+// scratch, an empty file, and can be read several times. The head has no Index.
 // An unknown collection is a *core.Failure.
 func SnapshotRows(
 	snapshot io.Reader, collection string, now int64, scratch *os.File,
-) (rows iter.Seq2[SnapshotRow, error], count int64, err error) {
+) (rows iter.Seq2[SnapshotRow, error], head names.ExportHead, err error) {
 	in := bufio.NewReaderSize(snapshot, 64<<10)
 	_, s, err := installed.ReadHead(in, 1, openRegistered)
 	if err != nil {
-		return nil, 0, err
+		return nil, head, err
 	}
 	e := newExport(s, collection, now)
 	if e.sections, err = spool.Copy(scratch, in, e.wants); err != nil {
-		return nil, 0, refused(err)
+		return nil, head, refused(err)
 	}
 	return e.rows(collection)
 }
@@ -72,11 +73,14 @@ func (s *snapshot) Export(w io.Writer, at core.SnapshotMeta, r core.BackupReques
 	}
 	e := newExport(running, r.Collection, at.Time/1e6)
 	e.sections = spool.Over(s.View)
-	rows, count, err := e.rows(r.Collection)
+	rows, head, err := e.rows(r.Collection)
 	if err != nil {
 		return err
 	}
-	head := names.ExportHead{Index: at.Index, Count: count}
+	head.Index = at.Index
+	if r.Format < names.ExportsFields {
+		head.Fields = nil
+	}
 	return names.WriteExport(w, head, r.Passes, func(yield func(names.ExportedRow, error) bool) {
 		rows(func(row SnapshotRow, err error) bool {
 			return yield(names.ExportedRow{row.Map, row.Owner, row.Key, row.Value, row.Expires}, err)
@@ -85,25 +89,44 @@ func (s *snapshot) Export(w io.Writer, at core.SnapshotMeta, r core.BackupReques
 }
 
 // rows returns the results of SnapshotRows, once sections is set.
-func (e *export) rows(collection string) (_ iter.Seq2[SnapshotRow, error], count int64, _ error) {
+func (e *export) rows(
+	collection string,
+) (_ iter.Seq2[SnapshotRow, error], head names.ExportHead, _ error) {
 	if e.sections[collection] == nil || script.IsCompanion(collection) {
 		all := slices.DeleteFunc(slices.Sorted(maps.Keys(e.sections)), script.IsCompanion)
-		return nil, 0, script.Failed(BadArguments, fmt.Sprintf("there is no collection %q; the "+
+		return nil, head, script.Failed(BadArguments, fmt.Sprintf("there is no collection %q; the "+
 			"collections are: %s", collection, cmp.Or(strings.Join(all, ", "), "none"))).Failure
 	}
 	if err := e.useZoneRules(); err != nil {
-		return nil, 0, refused(err)
+		return nil, head, refused(err)
 	}
 	for _, name := range append([]string{e.top}, e.owned...) {
 		if section := e.sections[name]; section != nil && (name != e.top || e.hasTop) {
-			count += section.Len
+			head.Count += section.Len
+		}
+	}
+	if n := e.script.Number(collection); n >= 0 && !e.script.Collections[n].Single {
+		if t := e.script.RowType(n); t != nil {
+			head.Fields = ExportFields(t.Declared)
 		}
 	}
 	return func(yield func(SnapshotRow, error) bool) {
 		if err := e.walk(func(r SnapshotRow) bool { return yield(r, nil) }); err != nil {
 			yield(SnapshotRow{}, err)
 		}
-	}, count, nil
+	}, head, nil
+}
+
+// ExportFields returns the fields of the classes among the alternatives of a type, in their order.
+func ExportFields(t *valuetype.Type) (fields []names.ExportField) {
+	for _, alternative := range t.Resolved() {
+		for _, f := range alternative.Shape().Fields {
+			if !slices.ContainsFunc(fields, func(o names.ExportField) bool { return o.Name == f.Name }) {
+				fields = append(fields, names.ExportField{Name: f.Name, IsTime: f.Type.IsTime()})
+			}
+		}
+	}
+	return fields
 }
 
 // export joins a map with its companions and with the maps that its rows own.

@@ -7,6 +7,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/watch"
 	"github.com/tidelock-raft/tidelock/scripting/value"
+	names "github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // Event is an event that a command emitted: the Index of its entry, its Number within the entry,
@@ -64,8 +65,22 @@ func (m *Machine) announce(e *core.Entry, a *requests.Arguments) core.Result {
 		return core.Result{Failure: f}
 	}
 	m.subscribers.Announce(e, holder, sequence, all)
-	return core.Result{Value: m.state.Writer.Nothing}
+	s := m.state.Writer
+	if _, listens := s.Internal[announcedFunction]; listens && s.Rules.Additions13 {
+		list := make([]any, 0, 3*len(all))
+		for _, one := range all {
+			list = append(list, one.IsPattern, one.Name, float64(one.Count))
+		}
+		expires := float64(e.Time/1e6 + names.AnnounceSeconds*1000)
+		call := requests.Reply([]any{announcedFunction, holder, sequence, expires, list}).Value
+		_ = m.executeOwn(e, call, 1) // without room, counts are too low until the next announcement
+	}
+	return core.Result{Value: s.Nothing}
 }
+
+// announcedFunction is the internal function by which the machine redis stores the counts of
+// subscribers. Its scripts cannot read watch.Subscribers, which no snapshot has.
+const announcedFunction = "redis_subscribers_announced"
 
 // Output is a line that a script has printed, or the traceback of an error in it.
 type Output = script.Output

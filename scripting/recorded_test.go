@@ -152,7 +152,7 @@ var switchesOfPushes = []string{
 	"ConvertsOnce", "EmptyInnerMaps", "ChecksHidden", "EveryRun", "ChecksInvariant", "RefusesNaN",
 	"TrailingSlash", "HeaderDigests", "ZoneRules", "Deadlines", "ConvertsApart", "AnyFirstScript",
 	"GuardedQueries", "ExplicitRoutes", "RetriedDeliveries", "StrictEscapes", "DottedModules",
-	"Migrations",
+	"Additions13", "Migrations",
 	"EnforcedTypes", // runRecorded binds no types after a flip
 }
 

@@ -185,5 +185,6 @@ func runSeed(m *Machine, _ *core.Entry, a *requests.Arguments) (core.Result, err
 }
 
 func runAnnounce(m *Machine, e *core.Entry, a *requests.Arguments) (core.Result, error) {
-	return m.announce(e, a), nil
+	result := m.announce(e, a)
+	return result, m.reloadBroken(e.Index)
 }

@@ -3,20 +3,24 @@
 
 ---@class Service
 ---@field epoch integer
----@field queue { instance: string, ends: tidelock.Time }[] the first one leads
+---@field queue string[] instances; the first one leads
 ---@field timer? string ends the lease of the leader
 
 ---@type tidelock.Map<Service>
 local services = state.map("services") -- by name
+local leases = state.map("leases", { leases = true }) -- of candidates; an outage ends none
+local epochs = state.value("epochs")
+
+local function lease_of(name, instance) return json.encode { name, instance } end
 
 local function place_of(service, instance)
   for i, candidate in ipairs(service.queue) do
-    if candidate.instance == instance then return i end
+    if candidate == instance then return i end
   end
 end
 
 local function leader_of(service)
-  return { leader = service.queue[1] and service.queue[1].instance, epoch = service.epoch }
+  return { leader = service.queue[1], epoch = service.epoch }
 end
 
 local function get(name) return services:get(name) or { epoch = 0, queue = {} } end
@@ -25,17 +29,18 @@ local function get(name) return services:get(name) or { epoch = 0, queue = {} } 
 local function update(name, change)
   local service = get(name)
   local before = service.queue[1]
+  local has_lapsed = before and not leases:has(lease_of(name, before))
   for i = #service.queue, 1, -1 do
-    if service.queue[i].ends <= ctx.time() then table.remove(service.queue, i) end
+    if not leases:has(lease_of(name, service.queue[i])) then table.remove(service.queue, i) end
   end
   if change then change(service) end
   local first = service.queue[1]
-  if first ~= before then
-    service.epoch = service.epoch + 1
-    emit("leader", { service = name, leader = first and first.instance, epoch = service.epoch })
+  if first ~= before or has_lapsed then
+    service.epoch = epochs:next_token()
+    emit("leader", { service = name, leader = first, epoch = service.epoch })
   end
   if service.timer then timer.cancel(service.timer) end
-  service.timer = first and timer.at(first.ends, "expire", name)
+  service.timer = first and timer.at(leases:expires(lease_of(name, first)), "expire", name)
   if service.epoch > 0 then services:set(name, service) end
   return leader_of(service)
 end
@@ -54,9 +59,9 @@ return {
       lease_ms = lease_ms or 10000
       if lease_ms < 1 then fail("bad_lease", "a lease lasts at least 1 ms") end
       return update(name, function(service)
-        local i = place_of(service, instance) or #service.queue + 1
-        service.queue[i] = service.queue[i] or { instance = instance }
-        service.queue[i].ends = ctx.time() + lease_ms
+        if not place_of(service, instance) then table.insert(service.queue, instance) end
+        leases:set(lease_of(name, instance), true)
+        leases:expire(lease_of(name, instance), ctx.time() + lease_ms)
       end)
     end,
 
@@ -64,10 +69,8 @@ return {
     ---@param name string
     ---@param instance string
     resign = function(name, instance)
-      update(name, function(service)
-        local i = place_of(service, instance)
-        if i then table.remove(service.queue, i) end
-      end)
+      leases:delete(lease_of(name, instance))
+      update(name)
     end,
 
     --- Ends the leases that are over. A timer calls it.
@@ -76,7 +79,7 @@ return {
   },
 
   queries = {
-    --- Returns who leads. The epoch rises with each change.
+    --- Returns who leads. The epoch rises with each change, also across a restore.
     ---@param name string
     ---@return { leader?: string, epoch: integer }
     leader = function(name) return leader_of(get(name)) end,
@@ -86,7 +89,7 @@ return {
     for name, service in services:pairs() do
       assert(#service.queue == 0 or service.timer, name .. " has a leader for ever")
       for i, candidate in ipairs(service.queue) do
-        assert(place_of(service, candidate.instance) == i, candidate.instance .. " waits twice")
+        assert(place_of(service, candidate) == i, candidate .. " waits twice")
       end
     end
   end,

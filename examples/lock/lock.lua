@@ -1,13 +1,13 @@
--- lock: named locks with a time to live. A lock is a row that expires by the clock of the log: all
--- replicas have the same time, and it never goes back. The fence of a lock grows with each owner.
--- Pass it to the protected resource, so that the resource can refuse a late owner.
+-- lock: named locks with a time to live. A lock is a row that expires by the clock of the log, but
+-- not while the cluster has no leader. The fence of a lock grows with each owner, also across a
+-- restore. Pass it to the protected resource, so that the resource can refuse a late owner.
 
 ---@class Lock
 ---@field owner string
 ---@field fence integer
 
 ---@type tidelock.Map<Lock>
-local locks = state.map("locks", { expires = true }) -- by name
+local locks = state.map("locks", { leases = true }) -- by name
 local fences = state.value("fences", 0)
 
 return {
@@ -20,8 +20,7 @@ return {
       local lock = locks:get(name)
       if lock and lock.owner ~= owner then fail("held", "held by " .. lock.owner) end
       if not lock then
-        fences:set(fences:get() + 1)
-        lock = { owner = owner, fence = fences:get() }
+        lock = { owner = owner, fence = fences:next_token() }
         locks:set(name, lock)
       end
       locks:expire(name, ctx.time() + ttl_ms)

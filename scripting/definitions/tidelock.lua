@@ -55,6 +55,7 @@
 ---@class tidelock.MapOptions
 ---@field order? string a second order: "value", or a field name
 ---@field expires? boolean enables `expire`, `expires` and `expiring`
+---@field leases? boolean like `expires`, but after a change of the leader, a row gets its period again
 ---@field keep_expiry? boolean if false, `set` and `set_all` clear the expiry time
 ---@field changes? boolean enables `changed`
 ---@field scan? boolean enables `scan`
@@ -136,6 +137,11 @@ function v:set(value) end
 
 --- Deletes the value, so that `get` returns `nil`.
 function v:delete() end
+
+--- Stores and returns a fencing token: an integer above all that it has returned, also before a
+--- restore. It has 16 digits, because it follows the time of the log. Commands only.
+---@return integer
+function v:next_token() end
 
 -- # Maps
 --
@@ -424,6 +430,11 @@ function compile(text, env, name) end
 ---@param text string
 ---@return string
 function sha1(text) end
+
+--- Returns the number of bits that are 1 in a string, such as a bitmap.
+---@param text string
+---@return integer
+function count_bits(text) end
 
 --- Requires clients to pass every parameter of `f` as a string or number; `f` receives strings.
 --- Returns `f`, its parameter count, and whether it is variadic. Load time only.
@@ -1120,6 +1131,12 @@ function t.check(condition, what) end
 ---@param ms integer
 ---@return integer
 function t.advance(ms) end
+
+--- Advances the clock while no node leads. Then a new leader fires the timers that are due, and
+--- `t.outage` returns their number.
+---@param ms integer
+---@return integer
+function t.outage(ms) end
 
 --- Sets `ctx.client()` for later commands.
 ---@param client? integer

@@ -26,12 +26,13 @@ type matcher struct {
 	marks    [maxCaptures]struct{ at, length int }
 }
 
-func (f *Frame) matcher(s, pattern string) *matcher {
+// matcher returns a value, so that a search needs no allocation.
+func (f *Frame) matcher(s, pattern string) (m matcher) {
 	if len(pattern) > maxPattern {
 		f.Raisef("a pattern of more than %d bytes", maxPattern)
 	}
 	f.surcharge(1)
-	m := &matcher{f: f, s: s, p: pattern, anchored: strings.HasPrefix(pattern, "^")}
+	m.f, m.s, m.p, m.anchored = f, s, pattern, strings.HasPrefix(pattern, "^")
 	if m.anchored {
 		m.first = 1
 	}

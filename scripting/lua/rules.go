@@ -212,6 +212,11 @@ type Rules struct {
 
 	// CallableMetamethods lets a metamethod be a table with __call. Otherwise it must be a function.
 	CallableMetamethods bool
+
+	// Additions13 is Additions for version 13: the option leases of a map, the method next_token of
+	// a state.value, count_bits, and the internal function that learns of subscribers.
+	Additions13 bool
+
 	// Migrations replaces the fields migrate, convert and rollback of a script by the list migrations.
 	Migrations bool
 }
@@ -277,6 +282,7 @@ func RulesOf(version uint32) Rules {
 		SecretRandom:        since13,
 		DottedModules:       since13,
 		CallableMetamethods: since13,
+		Additions13:         since13,
 		Migrations:          since13,
 	}
 }

@@ -127,6 +127,9 @@ func stringFind(f *Frame, args []Value) []Value {
 	if !ok {
 		return f.Give(Value{})
 	}
+	if m.level == 0 {
+		return f.Give(integer(lo+1), integer(hi))
+	}
 	return f.Give(append([]Value{integer(lo + 1), integer(hi)}, m.captures(lo, hi, false)...)...)
 }
 
@@ -204,7 +207,7 @@ func stringGsub(f *Frame, args []Value) []Value {
 		if ok {
 			done++
 			f.surcharge(1)
-			add(f.replacement(m, with, from, hi))
+			add(f.replacement(&m, with, from, hi))
 		}
 		switch {
 		case ok && hi > from:

@@ -144,8 +144,8 @@ func (r *run) methods() map[string]lua.Native {
 	for name, f := range map[string]func() []lua.Value{
 		"call": r.call, "query": r.query, "fails": r.fails, "request": r.requests,
 		"equal": r.equal, "check": r.check, "as": r.as, "as_user": r.asUser,
-		"advance": r.advances, "time": r.time, "events": r.listEvents, "restore": r.restores,
-		"calls": r.listCalls, "answer": r.answers,
+		"advance": r.advances, "outage": r.outage, "time": r.time, "events": r.listEvents,
+		"restore": r.restores, "calls": r.listCalls, "answer": r.answers,
 		"start": r.start, "push": r.push, "step": r.step, "rollback": r.rollback,
 	} {
 		methods[name] = func(frame *lua.Frame, args []lua.Value) []lua.Value {
@@ -304,15 +304,33 @@ const maxAdvance = 1000 * 365 * 24 * 3600 * 1000
 
 // advances is t.advance(ms), which returns how many timers and timeouts have fired.
 func (r *run) advances() []lua.Value {
+	return r.fireUntil("t.advance", r.now+r.milliseconds("t.advance"))
+}
+
+// outage is t.outage(ms): no entry is appended for that time, and the next has a new term.
+func (r *run) outage() []lua.Value {
+	r.now += r.milliseconds("t.outage")
+	r.outages++
+	return r.fireUntil("t.outage", r.now)
+}
+
+// milliseconds returns the argument of t.advance or t.outage.
+func (r *run) milliseconds(function string) int64 {
 	ms, whole := value.Integer(r.arg(0).Float())
 	if !r.arg(0).IsNumber() || !whole || ms < 0 || ms > maxAdvance {
-		r.raise("t.advance: the milliseconds must be a non-negative integer, got %s", r.shown(r.arg(0)))
+		r.raise("%s: the milliseconds must be a non-negative integer, got %s", function,
+			r.shown(r.arg(0)))
 	}
+	return ms
+}
+
+// fireUntil advances the time for a function of t, and returns how many timers have fired.
+func (r *run) fireUntil(function string, to int64) []lua.Value {
 	fired, steps := 0.0, entrySteps
 	if len(schedulesOf(r.machine)) > 0 {
 		steps = scheduledSteps
 	}
-	err := r.advance(r.now+ms, func(_ core.Entry, result core.Result) error {
+	err := r.advance(to, func(_ core.Entry, result core.Result) error {
 		if n := r.decoded(result.Value); n.IsNumber() {
 			fired += n.Float()
 		}
@@ -320,11 +338,11 @@ func (r *run) advances() []lua.Value {
 		return r.invariant()
 	})
 	if err != nil {
-		r.raise("t.advance: %s", err)
+		r.raise("%s: %s", function, err)
 	}
 	if held := r.heldTimeout; held != nil {
 		r.heldTimeout = nil
-		r.raise("t.advance: %s", held)
+		r.raise("%s: %s", function, held)
 	}
 	return r.frame.Give(lua.Number(fired))
 }

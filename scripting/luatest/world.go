@@ -13,7 +13,7 @@ import (
 )
 
 // StartTime is the first result of ctx.time(), in milliseconds: the first of January 2026. Only
-// advance changes the time.
+// advance and an outage change the time.
 const StartTime = 1_767_225_600_000
 
 // maxEvents is the maximum number of events that are kept.
@@ -34,7 +34,8 @@ type world struct {
 	output   *printer     // may be nil
 	machine  *scripting.Machine
 	index    core.Index
-	now      int64 // milliseconds
+	outages  core.Term // each has begun a term
+	now      int64     // milliseconds
 	client   uint64
 	user     caller
 	services *Services // for drawAnswer; nil: not needed yet
@@ -115,7 +116,7 @@ func (w *world) append(data []byte) (core.Entry, core.Result, error) {
 func (w *world) entry(data []byte) core.Entry {
 	w.index++
 	return core.Entry{
-		Position: core.Position{Term: 1, Index: w.index}, Kind: core.EntryCommand,
+		Position: core.Position{Term: 1 + w.outages, Index: w.index}, Kind: core.EntryCommand,
 		Time: w.now * 1e6, Client: w.client, Data: data,
 	}
 }

@@ -7,7 +7,7 @@
 
 local kv = state.map("kv", { expires = true, keep_expiry = false, changes = true })
 local since = state.value("since", 0)                -- the revision of keys from version 1
-local locks = state.map("locks", { expires = true }) -- from name to {owner, token}
+local locks = state.map("locks", { leases = true })  -- from name to {owner, token}
 local tokens = state.value("tokens", 0)              -- the last one given out
 
 -- Values keep null in their objects. In the tables around the values, which put_all and txn take, a
@@ -322,14 +322,13 @@ return {
     ---@param name string
     ---@param owner string what no other client calls itself
     ---@param ttl_ms integer
-    ---@return integer # the fencing token, which is higher for each new owner
+    ---@return integer # the fencing token, which is higher for each new owner, also after a restore
     lock = function(name, owner, ttl_ms)
       need(type(owner) == "string" and owner ~= "", "owner must be a string that is not empty")
       local lock = locks:get(name)
       if lock and lock.owner ~= owner then fail("held", name .. " is held by " .. lock.owner) end
       if not lock then
-        lock = { owner = owner, token = tokens:get() + 1 }
-        tokens:set(lock.token)
+        lock = { owner = owner, token = tokens:next_token() }
         locks:set(name, lock)
       end
       locks:expire(name, deadline(ttl_ms))

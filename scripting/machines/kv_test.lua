@@ -229,6 +229,20 @@ return {
       t.equal(t.query("holder", "l"), nil)
     end,
 
+    ["an outage ends no lock, and its holder has a whole period to renew"] = function(t)
+      local ann = t.call("lock", "kept", "ann", 1000)
+      t.call("lock", "left", "bob", 1000)
+      t.call("put_with", "key", 1, 1000)
+      t.outage(60000)
+      t.equal(t.query("has", "key"), false)
+      t.advance(999)
+      t.fails("held", "lock", "left", "eve", 1000)
+      t.equal(t.call("renew", "kept", "ann", 1000), ann)
+      t.advance(1)
+      t.equal(t.query("holder", "left"), nil)
+      t.equal(t.query("holder", "kept").owner, "ann")
+    end,
+
     ["a snapshot holds everything"] = function(t)
       t.call("put", "x", { 1, 2.5, "three" })
       t.restore()

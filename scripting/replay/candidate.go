@@ -70,7 +70,7 @@ func (c *candidate) try(
 	m tap.Machine, call *tap.Call, inspect func(position, core.Result),
 ) (outcome, error) {
 	running, real := m.Running()
-	c.mirror.beginCall(call.Entry.Time / 1e6)
+	c.mirror.beginCall(call.Entry)
 	s, p := c.s, c.position()
 	c.function, c.otherInput = script.Text(call.Name), nil
 	s.Entry, s.Space, s.View, s.Effects = call.Entry, c.space, c.space.Live(), c.effects

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
 	"github.com/tidelock-raft/tidelock/scripting/internal/tap"
@@ -42,9 +43,9 @@ func newMirror(from *state.Space, real *script.Script, to *state.Space, s *scrip
 	return m
 }
 
-// beginCall prepares the rows for a call at a time of the log, in milliseconds.
-func (m *mirror) beginCall(now int64) {
-	m.expireOwn(now)
+// beginCall prepares the rows for a call of an entry.
+func (m *mirror) beginCall(e *core.Entry) {
+	m.expireOwn(e)
 	m.to.ForgetFaults() // a real row that breaks an index must not fail all later calls
 }
 

@@ -3,6 +3,7 @@ package replay
 import (
 	"strings"
 
+	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/journal"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
@@ -116,15 +117,17 @@ func (m *mirror) writeRow(r *ownRow) {
 }
 
 // expireOwn deletes the expired rows of the candidate's own collections.
-func (m *mirror) expireOwn(now int64) {
-	live := m.to.Live()
+func (m *mirror) expireOwn(e *core.Entry) {
+	live, now := m.to.Live(), e.Time/1e6
 	for _, c := range m.s.Companions {
 		for c.What == script.ExpiryTimes && !m.isShared[c.Of] && live.Len(c.At) > 0 {
 			if first, ok := live.Least(c.At); !ok || int64(first) > now {
 				break
 			}
 			soonest := live.Slice(nil, state.Order{Number: c.At, By: state.ByValue}, 0, 1, false)
-			m.remove(c.Of, []byte(soonest[0].Key))
+			if key := []byte(soonest[0].Key); !m.s.ExtendLease(m.to, e, c.Of, key) {
+				m.remove(c.Of, key)
+			}
 		}
 	}
 }

@@ -192,8 +192,8 @@ func TestUndoLeavesTheLocksOfKV(t *testing.T) {
 	}
 	r.mustUndo(undoOf(r.call("unlock", "l", "ann")), false)
 	r.call("lock", "l", "bo", 60_000)
-	if got := fmt.Sprint(r.query("holder", "l")); !strings.Contains(got, "owner:bo token:2") {
-		t.Errorf("got %s, want bo with the token 2", got)
+	if got := fmt.Sprint(r.query("holder", "l")); !strings.Contains(got, "bo token:1900000000000001") {
+		t.Errorf("got %s, want bo with the second token", got)
 	}
 }
 

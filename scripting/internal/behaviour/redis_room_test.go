@@ -225,11 +225,21 @@ func TestNewestRedisTakesOverFromEachVersion(t *testing.T) {
 		l.say("get "+marked, `"v"`)
 		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 3"))), "3")
 		l.say(fmt.Sprintf("evalsha %x 0", sha1.Sum([]byte("return 4"))), "4")
-		l.do(rollbackOf(t, l.Machine))
+		got := l.do(rollbackOf(t, l.Machine))
 		if (l.Version() == 5) != (name == "redis5") {
-			t.Errorf("%s: got version %d after a rollback", name, l.Version())
+			t.Errorf("%s: got version %d after a rollback: %s", name, l.Version(), got)
 		}
 	}
+}
+
+func TestRedisWithAStringInPiecesIsNotRolledBack(t *testing.T) {
+	l := installedIn(t, retired(t, "redis5"), 12)
+	l.want(l.pushNewest(NewestRedis()), `{"hash"`)
+	l.say("setrange long 20000 x", "20001")
+	if got := l.do(rollbackOf(t, l.Machine)); !strings.Contains(got, "now stored in pieces") {
+		t.Errorf("got %s", got)
+	}
+	l.say("getrange long 19999 -1", `"\u0000x"`)
 }
 
 // retired returns a released version of a built-in machine that is no longer installed.

@@ -141,6 +141,18 @@ func TestOperatorAndScriptResolveHeldTimers(t *testing.T) {
 	l.wantTimers(0, 0)
 }
 
+func TestOneEntryDropsManyTimersFromVersion13(t *testing.T) {
+	for language, want := range map[uint32]string{12: BadArguments, 13: "[true,false,false,true]"} {
+		l := installedIn(t, ringer(1, rings, ""), language)
+		l.call("set", 3, 5000)
+		due, _ := l.NextTimer()
+		id := func(n int) string { return fmt.Sprint(due, "-2-", n) }
+		l.wantNoTrace(encode(t, names.Timers, "drop", id(0), 5), BadArguments)
+		l.want(encode(t, names.Timers, "drop", id(0), id(0), "x", id(2)), want)
+		l.wantTimers(map[uint32]int{12: 3, 13: 1}[language], 0)
+	}
+}
+
 func TestHoldingOutlivesARollbackToVersion7(t *testing.T) {
 	l := installedIn(t, ringer(1, crashes, ""), 7)
 	l.wantNoTrace(EncodeDropTimer("1-1-0"), "unknown_command: alarms has no '@timers'")

@@ -217,7 +217,7 @@ func failureEvent(t *FailedTimer) []byte {
 }
 
 // Operate executes @timers. Its arguments are "retry" or "drop" and an id, or "skip" and a
-// schedule.
+// schedule. From version 13 of the language on, "drop" takes up to MaxFired ids.
 func (ts *Timers) Operate(e *core.Entry, a *requests.Arguments) (core.Result, error) {
 	verb, most := a.Text(state.MaxName), requests.MaxTimerID
 	skips := verb == "skip" && ts.Writer.Rules.EveryRun
@@ -225,6 +225,9 @@ func (ts *Timers) Operate(e *core.Entry, a *requests.Arguments) (core.Result, er
 		most = effects.MaxTimerCall
 	}
 	text := a.Text(most)
+	if verb == "drop" && a.Left() > 0 && ts.Writer.Rules.Additions13 {
+		return ts.dropAll(text, a), nil
+	}
 	id, isID := effects.ParseTimer(text)
 	switch failure := a.End(); {
 	case failure != nil:
@@ -264,6 +267,24 @@ func (ts *Timers) drop(id effects.TimerID) core.Result {
 	}
 	ts.Effects.Commit()
 	return core.Result{Value: ts.Writer.Nothing}
+}
+
+// dropAll drops the timers with the first id and those in a. Its result says for each whether it
+// was dropped.
+func (ts *Timers) dropAll(first string, a *requests.Arguments) core.Result {
+	ids := []string{first}
+	for a.Left() > 0 && a.IsValid() && len(ids) < MaxFired {
+		ids = append(ids, a.Text(requests.MaxTimerID))
+	}
+	if failure := a.End(); failure != nil {
+		return core.Result{Failure: failure}
+	}
+	dropped := make([]any, len(ids))
+	for i, text := range ids {
+		id, isID := effects.ParseTimer(text)
+		dropped[i] = isID && ts.drop(id).Failure == nil
+	}
+	return requests.Reply(dropped)
 }
 
 // noTimer returns the failure for a timer that has ended, or for one that is pending.

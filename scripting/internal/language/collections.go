@@ -258,8 +258,7 @@ func (s *interpreter) chargeRow(f *lua.Frame, number int, key []byte, val string
 func (s *interpreter) replace(f *lua.Frame, number int, key, val []byte) {
 	s.write(f, number, key, val)
 	if s.Collections[number].SetForgetsExpiry {
-		times, _ := s.Companion(number, script.ExpiryTimes)
-		s.Space.Set(times, key, nil)
+		s.SetExpiry(s.Space, s.Entry, number, key, 0)
 	}
 }
 
@@ -569,6 +568,9 @@ func (s *interpreter) valueMethods() map[string]lua.Native {
 			s.write(f, s.self(f, args), s.Single, nil)
 			return nil
 		}
+	}
+	if s.Rules.Additions13 {
+		methods["next_token"] = s.nextToken
 	}
 	return methods
 }

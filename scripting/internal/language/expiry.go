@@ -9,7 +9,7 @@ import (
 // expire is m:expire(key, ms): it sets the time at which a row expires, as ctx.time() counts it.
 // With nil, the row does not expire. It returns false if there is no such row.
 func (s *interpreter) expire(f *lua.Frame, args []lua.Value) []lua.Value {
-	number, times := s.expiring(f, args, "expire")
+	number, _ := s.expiring(f, args, "expire")
 	s.mayWrite(f)
 	ms, whole := value.Integer(lua.Arg(args, 2).Float())
 	if at := lua.Arg(args, 2); !at.IsNil() && (!at.IsNumber() || !whole) {
@@ -19,18 +19,20 @@ func (s *interpreter) expire(f *lua.Frame, args []lua.Value) []lua.Value {
 	key := s.soughtKey(f, number, args)
 	// To set the time, and to delete the row later.
 	f.Charge(2*(rankLookupSteps+script.SetSteps(len(key), 9)), 2*s.WriteBytes(len(key)))
+	if s.Collections[number].Leases {
+		f.Charge(script.SetSteps(len(key), 19), s.WriteBytes(len(key)))
+	}
 	if _, ok := s.View.Get(number, key); !ok {
 		return f.Give(lua.Bool(false))
 	}
 	switch {
 	case lua.Arg(args, 2).IsNil():
-		s.Space.Set(times, key, nil)
+		s.SetExpiry(s.Space, s.Entry, number, key, 0)
 		s.touch(f, number, key)
 	case ms <= s.Entry.Time/1e6:
 		s.write(f, number, key, nil)
 	default:
-		s.Buf = value.AppendNumber(s.Buf[:0], float64(ms))
-		s.Space.Set(times, key, s.Buf)
+		s.SetExpiry(s.Space, s.Entry, number, key, ms)
 		s.touch(f, number, key)
 	}
 	return f.Give(lua.Bool(true))

@@ -2,8 +2,10 @@ package language
 
 import (
 	"crypto/sha1"
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"math/bits"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
@@ -31,6 +33,19 @@ func sha1Hex(f *lua.Frame, args []lua.Value) []lua.Value {
 	f.Charge(40+len(text)/4, 16+2*sha1.Size)
 	sum := sha1.Sum(script.Raw(text))
 	return f.Give(lua.String(hex.EncodeToString(sum[:])))
+}
+
+// countBits is the global function: count_bits(text).
+func countBits(f *lua.Frame, args []lua.Value) []lua.Value {
+	text, n := script.Raw(f.TextArg(args, 0)), 0
+	f.Charge(2+len(text)/32, 0)
+	for ; len(text) >= 8; text = text[8:] {
+		n += bits.OnesCount64(binary.LittleEndian.Uint64(text))
+	}
+	for _, b := range text {
+		n += bits.OnesCount8(b)
+	}
+	return f.Give(lua.Number(float64(n)))
 }
 
 // declareStrict is the global function: strict(f). It returns f, the number of its parameters, and

@@ -23,7 +23,8 @@ func (s *interpreter) declaredOptions(f *lua.Frame, o *script.Collection, v lua.
 		}
 		o.Order = strings.Clone(by.Text())
 	}
-	o.Expires = s.flag(f, t, "state.map", "expires")
+	o.Leases = s.flag(f, t, "state.map", "leases")
+	o.Expires = s.flag(f, t, "state.map", "expires") || o.Leases
 	o.Changes = s.flag(f, t, "state.map", "changes")
 	o.Scan = s.flag(f, t, "state.map", "scan")
 	s.declareChecked(f, o, t, "state.map")

@@ -4,7 +4,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/lua"
-	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
 // restore implements script.Script.Restore.
@@ -24,12 +23,8 @@ func (s *interpreter) restore(r script.Restored) *core.Failure {
 		key := []byte(s.row + r.Key)
 		s.noteRead(r.Number, r.Value) // it was stored, with any fields that a rollback has left
 		s.write(f, r.Number, key, script.Raw(r.Value))
-		if times, ok := s.Companion(r.Number, script.ExpiryTimes); ok && r.Value != "" {
-			var expiry []byte
-			if r.Expires != 0 {
-				expiry = value.AppendNumber(nil, float64(r.Expires))
-			}
-			s.Space.Set(times, key, expiry)
+		if s.Collections[r.Number].Expires && r.Value != "" {
+			s.SetExpiry(s.Space, s.Entry, r.Number, key, r.Expires)
 		}
 		return nil
 	}))

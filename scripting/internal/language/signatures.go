@@ -48,7 +48,7 @@ var parameters = map[string]string{
 
 	"compile": "text, env, name", "emit": "topic, value", "fail": "code, message",
 	"library": "name, version", "print": "...", "service": "name", "sha1": "text", "strict": "f",
-	"wait": "topics, ms, arguments",
+	"count_bits": "text", "wait": "topics, ms, arguments",
 
 	"state.exempt": "f, ...", "state.map": "name, options", "state.random": "", "state.scopes": "n",
 	"state.uncounted": "collection", "state.value": "name, initial, options", "scope": "scope",
@@ -74,7 +74,7 @@ var parameters = map[string]string{
 	"map:remove": "options", "map:remove_value": "v, options", "map:rename": "from, to",
 	"map:scan": "cursor, limit", "map:set": "key, value", "map:set_all": "items",
 
-	"value:delete": "", "value:get": "", "value:set": "value",
+	"value:delete": "", "value:get": "", "value:next_token": "", "value:set": "value",
 	"random:bytes": "n", "random:integer": "least, most", "random:token": "",
 	"service:call": "body, callback, ...", "service:request": "options, callback, ...",
 }
@@ -104,7 +104,7 @@ func parametersOf(function string, r *lua.Rules) (list string, ok bool) {
 // The options of functions. Later versions of the language have added those at the end.
 var (
 	mapOptions = []string{
-		"order", "expires", "changes", "scan", "of", "indexes", "keep_expiry", "checked",
+		"order", "expires", "changes", "scan", "of", "indexes", "keep_expiry", "checked", "leases",
 	}
 	orderOptions  = []string{"by", "reverse", "prefix"}
 	removeOptions = []string{
@@ -146,7 +146,7 @@ func optionsOf(function string, r *lua.Rules) []string {
 	case "call":
 		return without(callOptions, len(callOptions), r.Deadlines)
 	case "state.map":
-		return without(without(mapOptions, 1, r.RowTypes), 2, r.Additions)
+		return without(without(without(mapOptions, 1, r.Additions13), 1, r.RowTypes), 2, r.Additions)
 	case "state.value":
 		return without(valueOptions, 1, r.EnforcedTypes)
 	case "json.decode":

@@ -27,6 +27,9 @@ func (s *interpreter) defineStateless() {
 	s.vm.Define("strict", lua.FromNative(s.declareStrict))
 	s.vm.Define("compile", lua.FromNative(compile))
 	s.vm.Define("sha1", lua.FromNative(sha1Hex))
+	if s.Rules.Additions13 {
+		s.vm.Define("count_bits", lua.FromNative(countBits))
+	}
 	s.defineFormats()
 }
 

@@ -21,6 +21,7 @@ type Companion struct {
 const (
 	CompanionMark = "@"
 	ExpiryTimes   = state.ExpiresColumn // when the row expires, in milliseconds; sorted, too
+	LeaseTerms    = "@lease"            // the period and the term of that time; see ExtendLease
 	LastChanges   = state.ChangedColumn // the index of the last entry that wrote the row
 	RowIDs        = "@row"              // the id of a row that owns others; see RemoveRow
 	DeletedRows   = "@gone"             // ids of deleted rows whose owned rows are not deleted yet
@@ -31,6 +32,9 @@ const (
 // HasRowKeys reports whether the keys of the companion are those of the rows of its map.
 func (c Companion) HasRowKeys() bool { return c.What != DeletedRows && c.What != Converting }
 
+// isColumn reports whether the Space stores the companion in the rows of its map.
+func (c Companion) isColumn() bool { return c.What == ExpiryTimes || c.What == LastChanges }
+
 // IsCompanion reports whether a collection is a companion.
 func IsCompanion(name string) bool { return strings.Contains(name, CompanionMark) }
 
@@ -38,6 +42,9 @@ func IsCompanion(name string) bool { return strings.Contains(name, CompanionMark
 func (o *MapOptions) Companions() (what []string) {
 	if o.Expires {
 		what = append(what, ExpiryTimes)
+	}
+	if o.Leases {
+		what = append(what, LeaseTerms)
 	}
 	if o.Changes {
 		what = append(what, LastChanges)

@@ -30,7 +30,7 @@ func (s Remover) RemoveRows(r state.Range) {
 	isAll := s.Rules.Room && r.Hi-r.Lo == s.View.Len(r.Number)
 	for _, c := range s.Companions {
 		switch {
-		case c.Of != r.Number || c.What != RowIDs && c.What != Written || s.View.Len(c.At) == 0:
+		case c.Of != r.Number || !c.HasRowKeys() || c.isColumn() || s.View.Len(c.At) == 0:
 		case isAll:
 			s.Space.Cuts.Clear(c.At)
 		default:

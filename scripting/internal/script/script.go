@@ -235,6 +235,7 @@ type Index struct {
 type MapOptions struct {
 	Order   string // the field by which rows are sorted, or "value"; see state.Reorder
 	Expires bool   // rows can expire
+	Leases  bool   // they do not after a change of the leader; see ExtendLease
 	Changes bool   // the index of the last change of each row is stored
 	Scan    bool   // rows are sorted by the hash of their keys, too
 	Of      int    // the number, from 1, of the owning collection; 0: none

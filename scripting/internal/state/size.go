@@ -16,10 +16,8 @@ func (s *Space) Size(by [][]string) (bytes int64) {
 			continue
 		}
 		bytes += c.bytes
-		for _, o := range c.orders {
-			if i < len(by) && slices.Contains(by[i], o.by) {
-				bytes += o.bytes
-			}
+		if len(c.orders) > 0 && i < len(by) {
+			bytes += c.orderBytes(by[i])
 		}
 	}
 	return bytes
@@ -28,9 +26,14 @@ func (s *Space) Size(by [][]string) (bytes int64) {
 // SizeWith is Size for one collection, and those of its orders that by lists.
 func (s *Space) SizeWith(number int, by []string) int64 {
 	c := s.collections[number]
-	bytes := c.bytes
+	return c.bytes + c.orderBytes(by)
+}
+
+// orderBytes returns the size of those orders that by lists. Most commands ask several times, so it
+// compares no names for an empty order.
+func (c *collection) orderBytes(by []string) (bytes int64) {
 	for _, o := range c.orders {
-		if slices.Contains(by, o.by) {
+		if o.bytes != 0 && slices.Contains(by, o.by) {
 			bytes += o.bytes
 		}
 	}

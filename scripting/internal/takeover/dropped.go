@@ -50,7 +50,10 @@ func (c *Change) dropCollections() *core.Failure {
 			rows := int64(live.Len(at))
 			c.writes.Add(names.CollectionWrites{By: "discards", Collection: of, Rows: rows, Deleted: rows})
 		}
-		if isDropped || isStale || isDeclared && !wasDeclared && name == of+script.Written {
+		endsLeases := isDeclared && name == of+script.LeaseTerms &&
+			!c.Next.Collections[c.Next.Number(of)].Leases
+		hasOldMarks := isDeclared && !wasDeclared && name == of+script.Written
+		if isDropped || isStale || endsLeases || hasOldMarks {
 			script.Walk(live, at, func(p state.Pair) { c.space.Set(at, script.Raw(p.Key), nil) })
 		}
 	}

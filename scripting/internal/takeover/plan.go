@@ -95,7 +95,7 @@ func sizesOf(v *state.View) deploy.Counts {
 // isReported reports whether a plan lists a collection. Rows of the others are no items.
 func isReported(name string) bool {
 	return name[0] != calls.Mark && !strings.HasSuffix(name, script.Converting) &&
-		!strings.HasSuffix(name, script.Written)
+		!strings.HasSuffix(name, script.Written) && !strings.HasSuffix(name, script.LeaseTerms)
 }
 
 // routesOnlyIn describes the routes of a that b lacks, or has with another webhook.

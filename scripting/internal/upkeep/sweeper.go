@@ -84,7 +84,7 @@ func timeOf(val string) int64 {
 	return int64(t.Number)
 }
 
-// removeExpired deletes the rows that have expired, and commits.
+// removeExpired deletes the rows that have expired, or extends their leases, and commits.
 func (s *Sweeper) removeExpired(e *core.Entry, now int64) {
 	s.executing.Set(e.Index, names.Expiry, "")
 	s.expired.Store(uint64(e.Index))
@@ -97,7 +97,9 @@ func (s *Sweeper) removeExpired(e *core.Entry, now int64) {
 					more = false
 					break
 				}
-				s.Writer.RemoveRow(s.Space, s.Live, c.Of, script.Raw(p.Key))
+				if !s.Writer.ExtendLease(s.Space, e, c.Of, script.Raw(p.Key)) {
+					s.Writer.RemoveRow(s.Space, s.Live, c.Of, script.Raw(p.Key))
+				}
 			}
 			s.observers.Observe(e, s.Writer, s.Space)
 			s.Space.Commit()

@@ -38,25 +38,23 @@ local function wrapped(x, field)
   return is_less(field.most, x) and add(x, negated(power(width))) or x
 end
 
+-- read and write take the bytes in which the field lies.
 local function read(text, field)
   local x = { 0, 0 }
-  for at = field.offset, field.offset + field.width - 1 do
+  for at = field.offset % 8, field.offset % 8 + field.width - 1 do
     x = integer(x[1] * 2, x[2] * 2 + bits.get(text, at))
   end
   return wrapped(x, field)
 end
 
--- write returns the text with x in a field, which is within it.
 local function write(text, field, x)
-  local last = field.offset + field.width - 1
-  local from, to = math.floor(field.offset / 8), math.floor(last / 8)
-  local bytes = { text:byte(from + 1, to + 1) }
+  local last, bytes = field.offset % 8 + field.width - 1, { text:byte(1, -1) }
   for i = 0, field.width - 1 do
     local at, value = last - i, math.floor(x[i < 32 and 2 or 1] / 2 ^ (i % 32)) % 2
-    local n = math.floor(at / 8) - from + 1
+    local n = math.floor(at / 8) + 1
     bytes[n] = bytes[n] + (value - bits.get(text, at)) * 2 ^ (7 - at % 8)
   end
-  return text:sub(1, from) .. string.char(unpack(bytes)) .. text:sub(to + 2)
+  return string.char(unpack(bytes))
 end
 
 local function parse_field(kind, offset)
@@ -106,17 +104,23 @@ local function new_value(field, old)
   return field.overflow == "wrap" and wrapped(x, field) or field.overflow == "sat" and limit or nil
 end
 
-local function run(key, fields, length)
-  local before, results, event = db.get(key), {}, nil
-  local text = before or ""
-  if length then text = strings.padded(text, length) end
+local function run(key, fields, needed)
+  local results, event, length, source = {}, nil, strings.open(key)
+  local is_new, has_changed = not source, needed and needed > length
+  if has_changed then length, source = strings.write(key, length, source, needed - 1, "\0") end
   for i, field in ipairs(fields) do
+    local from = math.floor(field.offset / 8)
+    local text = strings.read(length, source, from, math.ceil((field.offset + field.width) / 8))
     local old = read(text, field)
     local new = field.overflow and new_value(field, old)
-    if new then text, event = write(text, field, new), "setbit" end
+    local written = new and write(text, field, new)
+    if written and written ~= text then
+      has_changed, length, source = true, strings.write(key, length, source, from, written)
+    end
+    event = new and "setbit" or event
     results[i] = field.overflow and not new and json.null or to_reply(field.incrby and new or old)
   end
-  if length and text ~= before then strings.overwrite(key, before, 0, text, event) end
+  if has_changed then db.notify("$", event, key, is_new) end
   return results
 end
 

@@ -23,19 +23,21 @@ bits.get = get
 
 function queries.getbit(key, offset)
   offset = bits.offset(offset)
-  return get(db.get(key) or "", offset) == 1
+  local at, length, source = math.floor(offset / 8), strings.open(key)
+  return get(strings.read(length, source, at, at + 1), offset % 8) == 1
 end
 
 function commands.setbit(key, offset, value)
   offset = bits.offset(offset)
   if value ~= "0" and value ~= "1" then fail("err", "bit is not an integer or out of range") end
-  local old, at = db.get(key), math.floor(offset / 8)
-  local byte, was = (old or ""):byte(at + 1), get(old or "", offset)
-  if not byte or was ~= tonumber(value) then
-    byte = (byte or 0) + (value - was) * bit.rshift(128, offset % 8)
-    strings.overwrite(key, old, at, string.char(byte), "setbit")
+  local at, length, source = math.floor(offset / 8), strings.open(key)
+  local byte, mask = strings.read(length, source, at, at + 1):byte(), bit.rshift(128, offset % 8)
+  local was = bit.band(byte or 0, mask) > 0
+  if not byte or was ~= (value == "1") then
+    strings.write(key, length, source, at, string.char(bit.bxor(byte or 0, was ~= (value == "1") and mask or 0)))
+    db.notify("$", "setbit", key, not source)
   end
-  return was == 1
+  return was
 end
 
 -- span returns the first and the last bit of a range of bytes, or of bits.
@@ -46,9 +48,6 @@ local function span(text, start, stop, unit)
   return start * size, (math.min(stop, n - 1) + 1) * size - 1
 end
 
-local ONES = { [0] = 0 } -- by byte
-for byte = 1, 255 do ONES[byte] = byte % 2 + ONES[math.floor(byte / 2)] end
-
 function queries.bitcount(key, ...)
   local text, start, stop, unit, extra = db.get(key), ...
   if not text then return 0 end
@@ -57,13 +56,9 @@ function queries.bitcount(key, ...)
   if start < 0 and stop < start then return 0 end
   local n, at, last = 0, span(text, start, stop, unit)
   while at <= last do
-    if at % 8 == 0 and last - at >= 63 then
-      local words = math.floor((last - at + 1) / 64)
-      for i = at / 8 + 1, at / 8 + words * 8, 8 do
-        local a, b, c, d, e, f, g, h = text:byte(i, i + 7)
-        n = n + ONES[a] + ONES[b] + ONES[c] + ONES[d] + ONES[e] + ONES[f] + ONES[g] + ONES[h]
-      end
-      at = at + words * 64
+    if at % 8 == 0 and last - at >= 7 then
+      local stop_byte = math.floor((last + 1) / 8)
+      n, at = n + count_bits(text:sub(at / 8 + 1, stop_byte)), stop_byte * 8
     else
       n, at = n + get(text, at), at + 1
     end

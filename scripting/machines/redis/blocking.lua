@@ -32,8 +32,7 @@
 local db, names, reply, waiters = require "db", require "names", require "reply", require "waiters"
 local tickets, places, ready = waiters.tickets, waiters.places, waiters.ready
 local holders, mortal, scope = waiters.holders, waiters.mortal, names.scope
-local room = require "room"
-local exempt, uncounted = room.exempt, room.uncounted
+local exempt, uncounted = state.exempt, state.uncounted
 
 local replies = uncounted(state.map("blocked_replies")) -- number -> MessagePack
 local readers = uncounted(state.map("blocked_readers")) -- number -> the tickets that have this reply
@@ -364,7 +363,7 @@ function db.internal.check_served()
     end
   end
   serving:delete()
-  ready:remove(room.ALL)
+  ready:remove { all = true }
   waiters.arm()
 end
 
@@ -373,7 +372,7 @@ function blocking.clear()
   local rows, woken = tickets:range(), {}
   for _, row in ipairs(rows) do wake(row[2], woken) end
   abandon_all(rows, math.huge)
-  for _, map in ipairs { ready, holders, mortal } do map:remove(room.ALL) end
+  for _, map in ipairs { ready, holders, mortal } do map:remove { all = true } end
   serving:delete()
   waiters.arm()
   scope(0)

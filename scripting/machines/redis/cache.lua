@@ -1,8 +1,7 @@
 -- The texts of scripts. Those of SCRIPT LOAD stay until SCRIPT FLUSH. Those of EVAL are not part of
 -- the size of the machine, so the least recently used are dropped, as in Redis 7.4.
 
-local room = require "room"
-local exempt, uncounted = room.exempt, room.uncounted
+local exempt, uncounted = state.exempt, state.uncounted
 
 local loaded = state.map("scripts")                       -- SHA-1 -> text
 local cached = uncounted(state.map("cached"))             -- SHA-1 -> text
@@ -75,7 +74,7 @@ function cache.load(text)
 end
 
 local function forget_places()
-  places:remove(room.ALL)
+  places:remove { all = true }
   added:delete()
 end
 
@@ -90,7 +89,7 @@ end
 
 function cache.flush()
   forget_places()
-  for _, map in ipairs { loaded, cached, queue } do map:remove(room.ALL) end
+  for _, map in ipairs { loaded, cached, queue } do map:remove { all = true } end
   bytes:delete()
 end
 

@@ -1,7 +1,7 @@
 -- The table `redis` of scripts: how they call commands. library.lua describes a run.
 
 local db, reply = require "db", require "reply"
-local stream_reads = require "stream_reads"
+local stream_reads, subscribers = require "stream_reads", require "subscribers"
 
 -- callable has the commands that are defined by now, and the arguments that they take.
 local callable = {}
@@ -57,7 +57,7 @@ local function to_lua(r, resp)
   if r.ok then return { ok = r.ok } end
   if r.double then return resp == 2 and reply.score(r.double) or { double = r.double } end
   if r.integer then return tonumber(r.integer) end
-  if r.subscribers then return 0 end -- replicas do not know them
+  if r.subscribers then return subscribers.count(r.subscribers) end
   if resp == 3 and (r.map or r.keyed or r.set) then
     for _, row in ipairs(r.map or r.keyed or {}) do t[row[1]] = to_lua(row[2], resp) end
     for _, member in ipairs(r.set or {}) do t[member] = true end

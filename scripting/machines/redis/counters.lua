@@ -51,6 +51,7 @@ end
 function commands.incrbyfloat(key, increment)
   local old = db.get(key)
   local text = add_float(old, increment)
+  if keys:get(key) == db.PIECED then db.texts:of(name_of(key)):remove { all = true } end
   keys:set(key, text)
   db.notify("$", "incrbyfloat", key, not old)
   return text

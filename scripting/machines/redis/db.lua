@@ -4,6 +4,7 @@
 --   {value}               a value of `put` that is not a string
 --   a type                the elements are in maps that the row owns; only a stream may have none
 --   a type + LONG         the same, and some may have long names; see long.lua
+--   PIECED                a string whose pieces are in `texts`; see pieces.lua
 --   {HASH, text}          a small hash; see packed.lua
 --   a negative number     a list of so many items, several to a row; see sequence.lua
 --
@@ -11,11 +12,12 @@
 
 local names, parse, watch = require "names", require "parse", require "watch"
 local notify, long, packed = require("notify").event, require "long", require "packed"
-local waiters = require "waiters"
+local pieces, waiters = require "pieces", require "waiters"
 local places, topic_of = waiters.places, waiters.topic
 local rows, scope, name_of, label, MAX = names.rows, names.scope, names.of, names.label, names.MAX
 
 local STRING, HASH, LIST, SET, ZSET, STREAM, LONG = 0, 1, 2, 3, 4, 5, 16
+local PIECED = STRING + LONG
 local TYPES = { [STRING] = "string", "hash", "list", "set", "zset", "stream" }
 local CLASSES = { [STRING] = "$", "h", "l", "s", "z", "t" } -- of notifications
 
@@ -26,7 +28,7 @@ local elements = {
   state.map("scores", { of = rows, scan = true, order = "value" }), -- member -> score
 }
 
--- texts has what is too long for the other maps: name -> field or member, or number -> item.
+-- texts has what is too long for the other maps: name -> field or member, or number -> item or piece.
 local texts = state.map("texts", { of = rows })
 
 -- empty stands for the elements of a key that does not exist. Nothing is added to it.
@@ -36,10 +38,11 @@ local keys = {}
 
 local db = {
   STRING = STRING, HASH = HASH, LIST = LIST, SET = SET, ZSET = ZSET, STREAM = STREAM,
+  PIECED = PIECED,
   MAX_LENGTH = 4 * 1024 * 1024, -- of a string
   keys = keys, empty = empty, elements = elements, texts = texts, notify = notify,
   notifying = require("notify").setting, -- frequent commands read it to save a call of notify
-  maps = { [STRING] = {}, [STREAM] = {} }, -- by type, all that a row may own
+  maps = { [STRING] = { texts }, [STREAM] = {} }, -- by type, all that a row may own
   checks = {},                             -- by type, a function that raises for a wrong RESTORE
   commands = {}, queries = {}, internal = {}, -- the other files add theirs
   private = {},                               -- the names of those that scripts cannot call
@@ -158,9 +161,13 @@ function db.expire(key, at)
   return found
 end
 
--- text returns the string in the value of a row, or nil if it has none.
-function db.text(value)
+-- text returns the string in the value of the row of a key, or nil if it has none.
+function db.text(value, key)
   if type(value) == "string" then return value end
+  if value == PIECED then
+    local map = texts:of(name_of(key))
+    return pieces.read(map, 0, pieces.length(map))
+  end
   if type(value) == "table" and not value[2] then return json.encode(value[1]) end
   return nil
 end
@@ -169,7 +176,7 @@ end
 function db.get(key)
   local value = rows:get(name_of(key))
   if value == nil or type(value) == "string" then return value end
-  return db.text(value) or db.wrong_type()
+  return db.text(value, key) or db.wrong_type()
 end
 
 -- replace stores a string, without the elements and the expiry that the key had.

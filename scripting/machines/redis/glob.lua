@@ -18,9 +18,27 @@ local function class(pattern, i)
   return (negated and "[^" or "[") .. set .. "]", i
 end
 
+local find, sub = string.find, string.sub
+
+-- simple returns the function for a pattern whose only special characters are stars at its ends.
+local function simple(pattern)
+  local before, literal, after = pattern:match("^(%**)([^*?[\\]*)(%**)$")
+  if not literal then return nil end
+  local n = #literal
+  if n == 0 and before ~= "" then return function() return true end end
+  if before == "" then
+    if after == "" then return function(text) return text == literal end end
+    return function(text) return sub(text, 1, n) == literal end
+  end
+  if after == "" then return function(text) return sub(text, -n) == literal end end
+  return function(text) return find(text, literal, 1, true) ~= nil end
+end
+
 -- The parts between stars become patterns of Lua. Each has a fixed length, so its first match is
 -- the best one, and no pattern takes exponential time.
 return function(pattern)
+  local matches = #pattern <= 256 and simple(pattern)
+  if matches then return matches end
   local parts, part, i = {}, "^", 1
   while i <= #pattern do
     local c = pattern:sub(i, i)
@@ -38,9 +56,9 @@ return function(pattern)
   if part ~= "" then parts[#parts + 1] = part .. "$" end
 
   return function(text)
-    local last = 0
-    for _, p in ipairs(parts) do
-      last = select(2, text:find(p, last + 1))
+    local last, _ = 0, nil
+    for n = 1, #parts do
+      _, last = find(text, parts[n], last + 1)
       if not last then return false end
     end
     return true

@@ -2,7 +2,7 @@
 
 local db, parse, reply = require "db", require "parse", require "reply"
 local names, watch, notify = require "names", require "watch", require "notify"
-local room, waiters = require "room", require "waiters"
+local waiters = require "waiters"
 local commands, queries, keys, rows, scope = db.commands, db.queries, db.keys, names.rows, names.scope
 
 -- For one key, del returns a boolean as in the key-value machine. To Redis clients that is 1 or 0.
@@ -58,7 +58,7 @@ local function signal_streams(database)
 end
 
 local function flush(database, ...)
-  local range = database and names.range(database) or room.ALL
+  local range = database and names.range(database) or { skip = 0 } -- every row
   parse.choice(parse.optional(...) or "sync", { sync = true, async = true })
   signal_streams(database)
   wake_readers(range)

@@ -6,7 +6,7 @@
 
 local MAX, KEPT = require("names").MAX, 984
 local NAME = KEPT + 40
-local PAGE, MANY = 16, require("room").MANY
+local PAGE, MANY = 16, require("names").MANY
 
 local methods = {}
 local META = { __index = methods }

@@ -18,6 +18,8 @@ local KEPT = MAX - HEAD - 40 -- bytes of a long key
 
 local names = { rows = rows, scope = scope, DATABASES = DATABASES, MARK = MARK, MAX = MAX }
 
+names.MANY = 1000 -- elements from which a command deletes a range, and not one after the other
+
 local function prefix(db) return MARK .. string.char(db) end
 
 local function is_hashed(name) return #name == MAX and name >= MARK end

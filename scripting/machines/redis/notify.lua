@@ -2,7 +2,7 @@
 -- a copy of the times of keys, and a timer reports them.
 
 local names = require "names"
-local rows, scope, exempt = names.rows, names.scope, require("room").exempt
+local rows, scope, exempt = names.rows, names.scope, state.exempt
 
 local setting = state.value("notify")           -- letters of ORDER; nil: none
 local due = state.map("due", { order = "at" })  -- name -> {at, key, since}

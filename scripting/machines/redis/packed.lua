@@ -5,6 +5,8 @@
 -- keeps the order. Each write copies it.
 local MAX_BYTES, MAX_SHORT_BYTES, SHORT = 1024, 8192, 64
 
+local find, sub = string.find, string.sub
+
 local packed = { EMPTY = "\255" }
 
 local function is_plain(text) return not (text:find("\255", 1, true) or text:find("\254", 1, true)) end
@@ -41,10 +43,12 @@ end
 
 -- rows returns each {field, value}, in the order in which they were added.
 function packed.rows(text)
-  local rows, at = {}, 1
-  while at < #text do
-    local middle, behind = text:find("\254", at, true), text:find("\255", at + 1, true)
-    rows[#rows + 1] = { text:sub(at + 1, middle - 1), text:sub(middle + 1, behind - 1) }
+  local rows, n, at, length = {}, 0, 1, #text
+  while at < length do
+    local middle = find(text, "\254", at, true)
+    local behind = find(text, "\255", middle, true)
+    n = n + 1
+    rows[n] = { sub(text, at + 1, middle - 1), sub(text, middle + 1, behind - 1) }
     at = behind
   end
   return rows

@@ -3,7 +3,7 @@
 local db, parse, reply = require "db", require "parse", require "reply"
 local blocking, sequence = require "blocking", require "sequence"
 local commands, LIST, ZSET = db.commands, db.LIST, db.ZSET
-local exempt, MANY = require("room").exempt, require("room").MANY
+local exempt, MANY = state.exempt, require("names").MANY
 
 local ENDS = { [LIST] = { left = false, right = true }, [ZSET] = { min = false, max = true } }
 
@@ -106,6 +106,11 @@ for name, reverse in pairs { lpop = false, rpop = true } do
   commands[name] = function(key, ...)
     local count, extra = ...
     if extra then parse.wrong_count(name) end
+    local item = not count and sequence.pop_one(key, reverse)
+    if item then
+      db.notify("l", name, key)
+      return item
+    end
     local items = take_items(key, reverse, count and parse.count(count, 0) or 1)
     if not count then return items and items[1] end
     return items or reply.NO_ARRAY

@@ -4,10 +4,6 @@
 -- parameters of a function are the arguments that its command requires. A first parameter that is
 -- called `key` is the only key that a query reads: client tracking relies on that.
 
-if not state.scopes then
-  error("this version of redis needs version 7 of the language: run tidelock cluster upgrade", 0)
-end
-
 local db, names, notify = require "db", require "names", require "notify"
 local blocking, versions, watch = require "blocking", require "versions", require "watch"
 
@@ -40,6 +36,7 @@ end
 
 db.commands.set_keyspace_events, db.queries.get_keyspace_events = notify.set, notify.get
 db.internal.report_expired = notify.report_expired
+db.internal.redis_subscribers_announced = require("subscribers").announced
 for _, name in ipairs { "keyspace", "set_keyspace_events", "get_keyspace_events" } do
   db.private[name] = true
 end

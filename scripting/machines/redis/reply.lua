@@ -9,7 +9,7 @@
 --   {pairs = {{a, 1}, {b, 2}}}        an array of pairs; flat in RESP 2
 --   {keyed = {{a, 1}, {b, 2}}}        a map; an array of pairs in RESP 2
 --   {no_array = true}                 the null array
---   {subscribers = channel}           the number of subscribers at the node of the client
+--   {subscribers = channel}           the number of subscribers, which the node of the client counts
 
 local reply = { OK = { ok = "OK" }, NO_ARRAY = { no_array = true } }
 

@@ -4,15 +4,29 @@ local db, parse, reply = require "db", require "parse", require "reply"
 local glob, names = require "glob", require "names"
 local queries, rows = db.queries, names.rows
 
+local MARK, PAGE = names.MARK, 1024
+
+-- behind returns the least text that follows all which begin with a start, or nil.
+local function behind(start)
+  local last = #start
+  while start:byte(last) == 255 do last = last - 1 end
+  return last > 0 and start:sub(1, last - 1) .. string.char(start:byte(last) + 1) or nil
+end
+
 -- Keys are sorted, so only those with the literal prefix of the pattern are read.
 function queries.keys(pattern)
   local matches, found = glob(pattern), {}
   for _, start in ipairs(names.starts(pattern:match("^[^*?[\\]*"))) do
-    for name in rows:pairs(start, start < names.MARK and names.MARK or nil) do
-      if name:sub(1, #start) ~= start then break end
-      local key = names.key(name)
-      if matches(key) then found[#found + 1] = key end
-    end
+    local is_own_name = start < MARK
+    local range = { from = start, to = behind(start) or is_own_name and MARK or nil, open = "to", limit = PAGE }
+    repeat
+      local page = rows:keys(range)
+      for i = 1, #page do
+        local key = is_own_name and page[i] or names.key(page[i])
+        if matches(key) then found[#found + 1] = key end
+      end
+      range.from, range.open = page[PAGE], "both"
+    until #page < PAGE
   end
   return found
 end

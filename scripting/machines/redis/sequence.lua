@@ -10,8 +10,7 @@ local db, names = require "db", require "names"
 local rows, name_of, LIST, texts = names.rows, names.of, db.LIST, db.texts
 local items, insert = db.elements[LIST], table.insert
 
-local WIDTH, MANY = 8, require("room").MANY
-local has_remove_value = require("room").has_remove_value
+local WIDTH, MANY = 8, names.MANY
 local PAGE = 256 -- rows that are read at a time
 local MAX_FIRST, MAX_CELL = 64, 256 -- bytes of the item that begins a packed list, and of a cell
 
@@ -80,21 +79,7 @@ function plain:trim(right, count) self.map:remove { reverse = right, limit = cou
 
 -- remove removes up to `most` items that equal an element, from one end on, and returns their number.
 function plain:remove(element, right, most)
-  if has_remove_value then return self.map:remove_value(element, { reverse = right, limit = math.min(most, 2 ^ 52) }) end
-  local map, removed, range = self.map, 0, { reverse = right, skip = 0, limit = WIDTH }
-  repeat
-    local page, found = map:range(range), {}
-    for i = 1, #page do
-      if page[i][2] == element and removed + #found < most then found[#found + 1] = page[i][1] end
-    end
-    if #found == PAGE then
-      map:remove(range)
-    else
-      for i = 1, #found do map:delete(found[i]) end
-    end
-    removed, range.skip, range.limit = removed + #found, range.skip + #page - #found, PAGE
-  until removed == most or #page == 0
-  return removed
+  return self.map:remove_value(element, { reverse = right, limit = math.min(most, 2 ^ 52) })
 end
 
 -- insert adds an item before an index, which is that of neither the first item nor the end.
@@ -356,7 +341,7 @@ end
 
 -- remove is that of plain. It rewrites the rows between those with the element and the nearer end.
 function packed:remove(element, right, most)
-  if has_remove_value and #element <= MAX_CELL then
+  if #element <= MAX_CELL then
     local removed = self.map:remove_value(element, { reverse = right, limit = math.min(most, self.n), width = WIDTH })
     self.n = self.n - removed
     return removed
@@ -427,6 +412,21 @@ function sequence.push_one(key, right, item)
   end
   rows:set(name, found - 1)
   return 1 - found
+end
+
+-- pop_one pops a short item of a packed list that has others, which is the usual call. Otherwise it
+-- does nothing, and returns nil.
+function sequence.pop_one(key, right)
+  local name = name_of(key)
+  local found = rows:get(name)
+  if type(found) ~= "number" or found > -2 then return nil end
+  local map = items:of(name)
+  local position, row = outermost(map, right)
+  local item = table.remove(row, right and #row or 1)
+  if type(item) ~= "string" then return nil end
+  if row[1] then map:set(position, row) else map:delete(position) end
+  rows:set(name, found + 1)
+  return item
 end
 
 -- close saves a list, reports the change, and deletes the key if no items are left.

@@ -1,6 +1,6 @@
 -- Sets.
 
-local db, parse, reply, room = require "db", require "parse", require "reply", require "room"
+local db, parse, reply = require "db", require "parse", require "reply"
 local commands, queries, SET, names = db.commands, db.queries, db.SET, require "names"
 
 function commands.sadd(key, member, ...)
@@ -24,7 +24,7 @@ function commands.smove(source, destination, member)
   db.read(destination, SET) -- checks its type
   if found and source ~= destination then
     commands.srem(source, member)
-    room.exempt(commands.sadd, destination, member)
+    state.exempt(commands.sadd, destination, member)
   end
   return found
 end
@@ -73,7 +73,7 @@ end
 
 function commands.spop(key, ...)
   local count = parse.count(parse.optional(...) or "1", 0)
-  if count >= room.MANY and room.has_scan_order and db.exists(key, SET) then
+  if count >= names.MANY and db.exists(key, SET) then
     return { set = pop_many(key, math.min(count, 2 ^ 53)) }
   end
   local members = reply.column(db.sample(db.read(key, SET), count), 1)

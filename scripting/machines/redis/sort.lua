@@ -13,7 +13,7 @@ local function lookup(pattern, element)
   local rest, field = after:match("^(.-)%->(.+)$")
   local key = before .. element .. (rest or after)
   local value = db.keys:get(key)
-  if not field then return db.text(value) end
+  if not field then return db.text(value, key) end
   return db.kind_of(value) == db.HASH and db.queries.hget(key, field) or nil
 end
 
@@ -24,18 +24,38 @@ local function elements(key, reverse)
   return reply.column(map:range { by = kind == db.ZSET and "value" or "key", reverse = reverse }, 1)
 end
 
+-- order sorts by weight, and then by element. table.sort is far faster without a function.
 local function order(list, options)
-  local weights = {}
-  for _, element in ipairs(list) do
-    local weight = lookup(options.by or "#", element) or ""
-    weights[element] = options.alpha and weight or weight == "" and 0
-      or parse.float(weight, "One or more scores can't be converted into double")
+  local by, is_text, weights, elements_of = options.by, options.alpha, {}, {}
+  for i = 1, #list do
+    local element = list[i]
+    local weight = not by and element or lookup(by, element) or ""
+    if not is_text then
+      weight = weight == "" and 0 or parse.float(weight, "One or more scores can't be converted into double") + 0
+    end
+    local others = elements_of[weight]
+    if not others then
+      weights[#weights + 1], elements_of[weight] = weight, element
+    elseif type(others) == "string" then
+      elements_of[weight] = { others, element }
+    else
+      others[#others + 1] = element
+    end
   end
-  table.sort(list, function(a, b)
-    if options.desc then a, b = b, a end
-    if weights[a] == weights[b] then return a < b end
-    return weights[a] < weights[b]
-  end)
+  table.sort(weights)
+  local n = 0
+  for i = 1, #weights do
+    local some = elements_of[weights[i]]
+    if type(some) == "string" then
+      n = n + 1
+      list[n] = some
+    else
+      table.sort(some)
+      for j = 1, #some do list[n + j] = some[j] end
+      n = n + #some
+    end
+  end
+  if options.desc then sequence.reversed(list) end
 end
 
 -- patterns returns the values of GET, which may be given several times.

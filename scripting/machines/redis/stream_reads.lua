@@ -3,7 +3,7 @@
 local db, parse, reply = require "db", require "parse", require "reply"
 local ids, streams, groups = require "stream_ids", require "streams", require "stream_groups"
 local blocking = require "blocking"
-local commands, STREAM, exempt = db.commands, db.STREAM, require("room").exempt
+local commands, STREAM, exempt = db.commands, db.STREAM, state.exempt
 
 -- A read that waits is called again with this before each id, and with the id that `$` stood for.
 local AGAIN = "again:"

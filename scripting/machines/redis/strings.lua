@@ -1,12 +1,13 @@
 -- Strings.
 
 local db, parse, reply = require "db", require "parse", require "reply"
-local names = require "names"
+local names, pieces = require "names", require "pieces"
 local commands, queries, keys, rows, name_of = db.commands, db.queries, db.keys, names.rows, names.of
 local scope, MARK, MAX, notifying, OK = names.scope, names.MARK, names.MAX, db.notifying, reply.OK
 
 local UNITS = { "ex", "px", "exat", "pxat" }
 local SET = { nx = 0, xx = 0, get = 0, keepttl = 0, ex = 1, px = 1, exat = 1, pxat = 1 }
+local RELATIVE = { EX = "ex", ex = "ex", PX = "px", px = "px" }
 local GETEX = { persist = 0, ex = 1, px = 1, exat = 1, pxat = 1 }
 
 -- deadline returns the time that options set, or nil.
@@ -37,7 +38,15 @@ local function set_with(key, value, options)
 end
 
 function commands.set(key, value, ...)
-  if ... then return set_with(key, value, parse.options({ ... }, SET)) end
+  local word, time, extra = ...
+  local unit = time and not extra and RELATIVE[word]
+  if unit then -- the usual options
+    local at = parse.deadline("set", unit, time)
+    db.replace(key, value)
+    db.expire(key, at)
+    return OK
+  end
+  if word then return set_with(key, value, parse.options({ ... }, SET)) end
   if scope() ~= 0 or key >= MARK or #key > MAX or notifying:get() then
     db.replace(key, value)
   else -- the same, where the key is its own name and nothing is reported
@@ -62,6 +71,7 @@ end
 function queries.get(key)
   local value = rows:get(name_of(key))
   if value == nil or type(value) == "string" then return value end
+  if value == db.PIECED then return db.text(value, key) end
   if db.kind_of(value) ~= db.STRING then db.wrong_type() end
   return value[1]
 end
@@ -82,7 +92,7 @@ end
 
 function queries.mget(key1, ...)
   local list = { key1, ... }
-  for i, key in ipairs(list) do list[i] = db.text(keys:get(key)) or json.null end
+  for i, key in ipairs(list) do list[i] = db.text(keys:get(key), key) or json.null end
   return list
 end
 
@@ -103,46 +113,76 @@ function commands.msetnx(key1, value1, ...)
   return true
 end
 
-function queries.strlen(key) return #(db.get(key) or "") end
-
-function queries.getrange(key, start, stop)
-  start, stop = parse.integer(start), parse.integer(stop)
-  local value = db.get(key) or ""
-  if start < 0 and stop < start then return "" end
-  if start < 0 then start = math.max(#value + start, 0) end
-  if stop < 0 then stop = math.max(#value + stop, 0) end
-  return value:sub(start + 1, stop + 1)
-end
-
 local strings = {}
 
--- padded returns a text with zeros behind it, up to a length.
-function strings.padded(text, length)
+-- open returns the length of the string at a key, and its text or the map of its pieces; or 0 and nil.
+function strings.open(key)
+  local name = name_of(key)
+  local value = rows:get(name)
+  if value == db.PIECED then
+    local map = db.texts:of(name)
+    return pieces.length(map), map
+  end
+  value = value and (db.text(value) or db.wrong_type())
+  return value and #value or 0, value
+end
+
+-- read returns the bytes of an open string from an offset up to before another, as far as it has them.
+function strings.read(length, source, from, to)
+  if from >= length or from >= to then return "" end
+  if type(source) == "string" then return source:sub(from + 1, to) end
+  return pieces.read(source, from, to < length and to or length)
+end
+
+-- write puts a part at an offset of an open string. It returns what open would afterwards.
+function strings.write(key, length, source, offset, part)
+  length = math.max(length, offset + #part)
   if length > db.MAX_LENGTH then
     fail("err", "string exceeds maximum allowed size (" .. db.MAX_LENGTH .. " bytes)")
   end
-  return length > #text and text .. string.rep("\0", length - #text) or text
+  local is_whole = source == nil or type(source) == "string"
+  if is_whole and length < pieces.FROM then
+    source = pieces.splice(source or "", offset, part)
+    keys:set(key, source)
+    return length, source
+  end
+  if is_whole then
+    keys:set(key, db.PIECED)
+    pieces.are_used:set(true)
+    local text = source or ""
+    source = db.texts:of(name_of(key))
+    pieces.write(source, 0, text)
+  end
+  pieces.write(source, offset, part)
+  return length, source
 end
 
--- overwrite stores old, which may be nil, with a part at an offset. It returns the new length.
-function strings.overwrite(key, old, offset, part, event)
-  local text = strings.padded(old or "", offset + #part)
-  text = text:sub(1, offset) .. part .. text:sub(offset + #part + 1)
-  keys:set(key, text)
-  db.notify("$", event, key, not old)
-  return #text
+function queries.strlen(key) return (strings.open(key)) end
+
+function queries.getrange(key, start, stop)
+  start, stop = parse.integer(start), parse.integer(stop)
+  local length, source = strings.open(key)
+  if start < 0 and stop < start then return "" end
+  if start < 0 then start = math.max(length + start, 0) end
+  if stop < 0 then stop = math.max(length + stop, 0) end
+  return strings.read(length, source, start, stop + 1)
 end
 
 function commands.append(key, value)
-  local old = db.get(key)
-  return strings.overwrite(key, old, #(old or ""), value, "append")
+  local length, source = strings.open(key)
+  length = strings.write(key, length, source, length, value)
+  db.notify("$", "append", key, not source)
+  return length
 end
 
 function commands.setrange(key, offset, value)
   offset = parse.integer(offset)
   if offset < 0 then fail("err", "offset is out of range") end
-  local old = db.get(key)
-  return value == "" and #(old or "") or strings.overwrite(key, old, offset, value, "setrange")
+  local length, source = strings.open(key)
+  if value == "" then return length end
+  length = strings.write(key, length, source, offset, value)
+  db.notify("$", "setrange", key, not source)
+  return length
 end
 
 return strings

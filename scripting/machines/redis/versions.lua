@@ -1,10 +1,10 @@
 -- Changes between versions. Version 1 had database 0 alone, and a row for each element. Those forms
 -- are still in use, so only the keys that begin with names.MARK have to move. Version 2 had the same
 -- keys as this one, and no tickets for blocked clients. Version 3 kept the scripts of EVAL for ever.
--- Version 4 dropped the oldest of them, used or not. Version 5 has the same data as this one.
+-- Version 4 dropped the oldest of them, used or not. Version 5 had no strings in pieces.
 
 local blocking, cache, names = require "blocking", require "cache", require "names"
-local rows = names.rows
+local pieces, rows = require "pieces", names.rows
 
 local function rename_marked()
   local marked = rows:keys(names.MARK)
@@ -14,6 +14,10 @@ local function rename_marked()
     rows:rename(i, name)
     names.label(name, key)
   end
+end
+
+local function refuse_pieces()
+  if pieces.are_used:get() then fail("refused", "version 5 cannot read the strings that are now stored in pieces") end
 end
 
 -- A rollback that skipped its function may have left tickets, and places in the cache.
@@ -31,4 +35,5 @@ return {
     } },
   { name = "cache", since = 5, migrate = cache.find_places, rollback = false,
     discards = { "cached_added", "cached_places" } },
+  { name = "pieces", migrate = function() end, rollback = refuse_pieces },
 }

@@ -11,7 +11,7 @@
 --   undo, due        if the reply has taken something: how to return that, and when
 
 local scope = require("names").scope
-local exempt, uncounted = require("room").exempt, require("room").uncounted
+local exempt, uncounted = state.exempt, state.uncounted
 
 local tickets = uncounted(state.map("blocked", { order = "due", indexes = { served = { "holder", "turn" } } }))
 local places = uncounted(state.map("blocked_places"))                      -- queue .. place -> {ticket, key number, group}

@@ -3,7 +3,7 @@
 -- key, it counts for all keys of its slot. So no deletion is missed, and one is wrongly reported
 -- only if two other keys of the same slot have been deleted since WATCH.
 
-local names, uncounted = require "names", require("room").uncounted
+local names, uncounted = require "names", state.uncounted
 local rows = names.rows
 
 local deletions = uncounted(state.map("deletions")) -- slot -> {hash, index, index of the displaced one}

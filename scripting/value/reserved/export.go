@@ -17,9 +17,12 @@ import (
 // A node sends the rows of an export as a stream in this format; see core.BackupRequest.Passes.
 // It does not depend on that of snapshots, so later releases keep it for earlier clients.
 //
-//	magic     8 bytes, "tiderows"
+//	magic     8 bytes, "tiderows", or "tidecols" with declared fields
 //	index     uvarint, of the last entry in the state
 //	count     uvarint, an upper bound of the number of rows
+//	declared  only after "tidecols": a uvarint, and for each of so many fields
+//	  name      a uvarint length and the bytes
+//	  time      1 byte, 1 for a tidelock.Time
 //	passes    as many as the client has requested, each with the same rows
 //	  rows
 //	    1       1 byte
@@ -28,7 +31,13 @@ import (
 //	  sum       4 bytes, little endian: CRC-32C of the fields and their lengths
 //
 // The fields are those of scripting.SnapshotRow.
-const exportMagic = "tiderows"
+const exportMagic, fieldsMagic = "tiderows", "tidecols"
+
+// ExportsFields is the core.BackupRequest.Format from which a client reads declared fields.
+const ExportsFields = 11
+
+// maxExportFields bounds ExportHead.Fields.
+const maxExportFields = 1024
 
 // errExport is returned by a ExportReader for a stream that is damaged or cut short.
 var errExport = errors.New("the rows from the node are damaged")
@@ -40,14 +49,31 @@ type ExportedRow [5][]byte
 
 // ExportHead describes the rows of a stream.
 type ExportHead struct {
-	Index core.Index
-	Count int64
+	Index  core.Index
+	Count  int64
+	Fields []ExportField // of the class that the collection declares for its rows
+}
+
+// ExportField is a declared field of the rows.
+type ExportField struct {
+	Name   string
+	IsTime bool
 }
 
 // WriteExport writes a stream. It reads rows once for each pass.
 func WriteExport(w io.Writer, h ExportHead, passes int, rows iter.Seq2[ExportedRow, error]) error {
 	buf := binary.AppendUvarint([]byte(exportMagic), uint64(h.Index))
 	buf = binary.AppendUvarint(buf, uint64(h.Count))
+	if fields := h.Fields[:min(len(h.Fields), maxExportFields)]; len(fields) > 0 {
+		copy(buf, fieldsMagic)
+		buf = binary.AppendUvarint(buf, uint64(len(fields)))
+		for _, f := range fields {
+			buf = append(append(binary.AppendUvarint(buf, uint64(len(f.Name))), f.Name...), 0)
+			if f.IsTime {
+				buf[len(buf)-1] = 1
+			}
+		}
+	}
 	for range passes {
 		var sum uint32
 		for row, err := range rows {
@@ -81,10 +107,17 @@ type ExportReader struct {
 // ReadExport reads the head of a stream.
 func ReadExport(in io.Reader) (*ExportReader, error) {
 	r := &ExportReader{in: bufio.NewReaderSize(in, 64<<10)}
-	if got := r.bytes(nil, len(exportMagic)); string(got) != exportMagic {
-		r.fail(fmt.Errorf("%w: they begin with %q, want %q", errExport, got, exportMagic))
+	magic := string(r.bytes(nil, len(exportMagic)))
+	if magic != exportMagic && magic != fieldsMagic {
+		r.fail(fmt.Errorf("%w: they begin with %q, want %q", errExport, magic, exportMagic))
 	}
 	r.Index, r.Count = core.Index(r.number(1<<63)), int64(r.number(1<<62))
+	if magic == fieldsMagic {
+		for range r.number(maxExportFields) {
+			name := r.bytes(nil, int(r.number(value.MaxSize)))
+			r.Fields = append(r.Fields, ExportField{string(name), r.number(1) == 1})
+		}
+	}
 	return r, r.err
 }
 

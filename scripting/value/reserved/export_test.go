@@ -42,8 +42,23 @@ func TestExportFormatStaysTheSame(t *testing.T) {
 		t.Errorf("got %q and %v, want %q", &got, err, goldenExport)
 	}
 	text, err := readPasses([]byte(goldenExport))
-	if text != "{7 2}[m o k vv e][m o k vv e]" || err != nil {
+	if text != "{7 2 []}[m o k vv e][m o k vv e]" || err != nil {
 		t.Errorf("got %s and %v", text, err)
+	}
+}
+
+func TestExportNamesDeclaredFields(t *testing.T) {
+	const want = "tidecols\x07\x02\x02\x01a\x00\x02at\x01"
+	head := reserved.ExportHead{Index: 7, Count: 2, Fields: []reserved.ExportField{
+		{Name: "a"}, {Name: "at", IsTime: true},
+	}}
+	var got bytes.Buffer
+	if err := reserved.WriteExport(&got, head, 0, nil); err != nil || got.String() != want {
+		t.Errorf("got %q and %v, want %q", &got, err, want)
+	}
+	r, err := reserved.ReadExport(&got)
+	if err != nil || fmt.Sprint(r.ExportHead) != fmt.Sprint(head) {
+		t.Errorf("got %v and %v", r.ExportHead, err)
 	}
 }
 

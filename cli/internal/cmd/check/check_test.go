@@ -66,7 +66,7 @@ func TestCheck(t *testing.T) {
 		{[]string{"testdata/late.lua"}, exit.OK, "testdata/late.lua:3: warning: require within a " +
 			"function; call it at the top of the file, and keep what it returns in a local " +
 			"[late-declaration]\n", ""},
-		{[]string{"../../../../examples/lock/lock.lua", "--language=6"}, exit.OK, "", ""},
+		{[]string{"testdata/allow.lua", "--language=6"}, exit.OK, "", ""},
 		{[]string{"testdata/allow.lua"}, exit.OK, "", ""},
 		{[]string{"testdata/allow.lua", "--language=5"}, exit.Refused, "testdata/allow.lua:1: the " +
 			"returned table has a field 'allow'; there are name, version, commands, queries, limits, " +

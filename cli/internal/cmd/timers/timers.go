@@ -89,7 +89,7 @@ func drop(c *cli.Context, o connect.Options, rule connect.Drop) error {
 	if err != nil {
 		return err
 	}
-	chosen := selection{c.Args().Slice(), c.String("command"), statesOf(c, held), isPlan}
+	chosen := selection{c.Args().Slice(), c.String("command"), statesOf(c, held), isPlan, true}
 	if isPlan {
 		err = o.With(func(s *connect.Session) error { return chosen.list(c.Context, o, s) })
 		if err == nil {
@@ -148,6 +148,7 @@ type selection struct {
 	command string
 	states  []string // unless there are ids
 	isPlan  bool     // of a drop, which leaves out the next timers of schedules
+	isDrop  bool
 }
 
 // operate runs a command for each timer, and reports the errors. It goes on after a timer that is
@@ -175,6 +176,9 @@ func (c selection) operate(
 			quote.Fprintf(o.Err, "the command %s has no held timers\n", c.command)
 		case len(ids) == 0:
 			quote.Fprintf(o.Err, "the command %s has no pending timers\n", c.command)
+		}
+		if err == nil && c.isDrop && c.command != "" {
+			ids, err = dropTogether(ctx, o, s, ids)
 		}
 		for _, id := range ids {
 			err := command(ctx, o, s, encode(id), id)
@@ -219,6 +223,35 @@ func (c selection) resolve(
 	return ids, isScheduled, nil
 }
 
+// dropTogether drops many timers by each entry. It returns those that are left, as all are for a
+// script before version 13 of the language.
+func dropTogether(
+	ctx context.Context, o connect.Options, s *connect.Session, ids []string,
+) (left []string, _ error) {
+	for len(ids) > 1 {
+		some, args := ids[:min(len(ids), scripting.MaxFired)], []any{"drop"}
+		for _, id := range some {
+			args = append(args, id)
+		}
+		data, _ := scripting.EncodeCall(reserved.Timers, args...) // strings have an encoding
+		dropped, reply, err := connect.AskFor[[]bool](ctx, s, core.RequestCommand, data)
+		f, isRefused := errors.AsType[*core.Failure](err)
+		if isRefused && (f.Code == scripting.BadArguments || f.Code == scripting.UnknownCommand) {
+			break
+		}
+		for i := 0; i < min(len(dropped), len(some)) && err == nil; i++ {
+			if dropped[i] { // else it has ended since
+				err = printDone(o, reply.Index, some[i])
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		ids = ids[len(some):]
+	}
+	return ids, nil
+}
+
 // command runs the command for a timer, and prints its index.
 func command(
 	ctx context.Context, o connect.Options, s *connect.Session, data []byte, id string,
@@ -231,9 +264,13 @@ func command(
 	if err != nil {
 		return err
 	}
+	return printDone(o, reply.Index, id)
+}
+
+func printDone(o connect.Options, index core.Index, id string) error {
 	if o.JSON {
-		return connect.PrintJSON(o.Out, map[string]any{"index": reply.Index, "timer": id})
+		return connect.PrintJSON(o.Out, map[string]any{"index": index, "timer": id})
 	}
-	_, err = quote.Fprintf(o.Out, "OK index=%d timer=%s\n", reply.Index, id)
+	_, err := quote.Fprintf(o.Out, "OK index=%d timer=%s\n", index, id)
 	return err
 }

@@ -37,6 +37,7 @@ var switchTests = map[string]struct {
 	"RetriedDeliveries": {
 		"TestDeliveryCountsWithAnyStatusInVersion12", "TestDeliveryCountsOnlyWithAStatusBelow300",
 	},
+	"Additions13":   {early: "TestLeasesNeedVersion13"},
 	"StrictEscapes": {early: "TestEscapesThatGiveOtherBytesAreRefused"},
 	"DottedModules": {early: "TestModulesOfOtherAuthorsLoad"},
 	"Migrations":    {early: "TestOldFieldsLoadUpToVersion12"},

@@ -1,4 +1,22 @@
 return {
+  ["keys reads many pages, with each kind of pattern"] = function(t)
+    t.call("eval", "for i = 1, 2100 do redis.call('set', 'k' .. i, 'v') end", 0)
+    t.call("mset", "\255", "v", ("\255"):rep(9), "v", "l", "v")
+    for pattern, want in pairs {
+      ["*"] = 2103, ["k*"] = 2100, ["*77"] = 21, ["*99*"] = 39, ["k7"] = 1, ["k?"] = 9, ["k*0*0"] = 39,
+      ["\255*"] = 2, [""] = 0, ["**"] = 2103,
+    } do
+      t.equal(#t.query("keys", pattern), want, pattern)
+    end
+  end,
+
+  ["sort orders equal weights by their elements"] = function(t)
+    t.call("rpush", "l", "1.0", "2", "-0", "1", "0", "1", "-3")
+    t.equal(t.call("sort", "l"), { "-3", "-0", "0", "1", "1", "1.0", "2" })
+    t.equal(t.call("sort", "l", "desc", "limit", 1, 2), { "1.0", "1" })
+    t.equal(t.call("sort", "l", "by", "none_*", "alpha", "limit", 0, 2), { "-0", "-3" })
+  end,
+
   ["rename and copy keep elements and expiry"] = function(t)
     t.call("hset", "a", "f", "v")
     t.call("pexpire", "a", 50)
