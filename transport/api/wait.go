@@ -59,11 +59,7 @@ func (s *Streams) Wait(ctx context.Context, command Waiting) (core.Reply, error)
 		return core.Reply{}, err
 	}
 	defer end()
-	left := w.Most - time.Since(began)
-	if w.ms > 0 && w.ms < left.Milliseconds() {
-		left = time.Duration(w.ms) * time.Millisecond
-	}
-	if reply, waits, err = w.await(ctx, time.Now().Add(left)); waits {
+	if reply, waits, _, err = w.awaitWithin(ctx, began.Add(w.Most)); waits {
 		reply, _, err = w.call(ctx, false)
 	}
 	return reply, err
@@ -87,8 +83,8 @@ func (s *Streams) Await(ctx context.Context, command Waiting) (isDue bool, err e
 		return false, err
 	}
 	defer end()
-	_, waits, err := w.await(ctx, until)
-	return !waits && err == nil, err
+	_, waits, isLimited, err := w.awaitWithin(ctx, until)
+	return (!waits || isLimited) && err == nil, err
 }
 
 // MayWait returns the form of a command in which it may wait. If it does, it is undone, and Waits
@@ -165,7 +161,27 @@ func (w *waiter) call(ctx context.Context, mayWait bool) (_ core.Reply, waits bo
 	return w.polled(reply, err)
 }
 
-// await calls the command after each event until it no longer waits, or until end.
+// awaitWithin is await until end, or until the earliest limit that any run of the command sets. It
+// reports whether such a limit has come first.
+func (w *waiter) awaitWithin(
+	ctx context.Context, end time.Time,
+) (reply core.Reply, waits, isLimited bool, err error) {
+	for {
+		if w.isLimitBefore(end) {
+			end, isLimited = time.Now().Add(time.Duration(w.ms)*time.Millisecond), true
+		}
+		if reply, waits, err = w.await(ctx, end); !waits || !w.isLimitBefore(end) {
+			return reply, waits, isLimited, err
+		}
+	}
+}
+
+func (w *waiter) isLimitBefore(end time.Time) bool {
+	return w.ms > 0 && w.ms < time.Until(end).Milliseconds()
+}
+
+// await calls the command after each event until it no longer waits or sets an earlier limit, or
+// until end.
 func (w *waiter) await(ctx context.Context, end time.Time) (core.Reply, bool, error) {
 	idle, stop := w.streams.join(ctx)
 	defer stop()
@@ -181,8 +197,8 @@ func (w *waiter) await(ctx context.Context, end time.Time) (core.Reply, bool, er
 		case <-idle.Done():
 			continue
 		}
-		if reply, waits, err := w.retry(ctx, idle); !waits {
-			return reply, false, err
+		if reply, waits, err := w.retry(ctx, idle); !waits || w.isLimitBefore(end) {
+			return reply, waits, err
 		}
 	}
 	if ctx.Err() == nil && w.streams.ctx.Err() != nil {

@@ -45,3 +45,24 @@ func TestEventBetweenTwoAttemptsEndsTheWait(t *testing.T) {
 		}
 	})
 }
+
+func TestLaterRunOfAWaitingCommandMayShortenItsWait(t *testing.T) {
+	const script = `local limit = state.value("limit")
+return { name = "alarm", version = 1, commands = {
+	set = function(ms) limit:set(ms) emit("limit") end,
+	sleep = function() wait({ "limit" }, limit:get()) return 1 end } }`
+	withScript(t, script, scripting.NewestLanguage, func(n *node) {
+		w := api.Waiting{Call: n.call(core.RequestCommand, "sleep").Data, Most: time.Hour}
+		w.Do = func(ctx context.Context, kind core.RequestKind, data []byte) (core.Reply, error) {
+			return api.Do(ctx, n, core.Request{Group: core.DefaultGroup, Kind: kind, Data: data})
+		}
+		began := time.Now()
+		time.AfterFunc(time.Second, func() { n.do("set", 60_000) })
+		time.AfterFunc(2*time.Second, func() { n.do("set", 3000) })
+		time.AfterFunc(3*time.Second, func() { n.do("set", 60_000) })
+		_, err := n.streams.Wait(n.t.Context(), w)
+		if took := time.Since(began).Round(time.Second); err != nil || took != 5*time.Second {
+			t.Errorf("got %v after %v, want the last call after 5s", err, took)
+		}
+	})
+}

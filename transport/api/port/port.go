@@ -249,7 +249,8 @@ func (p *Port) open(c *conn) (link net.Conn, s *share, err error) {
 	if p.config.TLS != nil && string(c.head[:2]) == firstOfTLS {
 		return p.handshake(c)
 	}
-	return c, p.recognize(c.head), nil
+	s, err = p.recognize(&c.head, c.Conn)
+	return c, s, err
 }
 
 // settle ends the part of the port in a connection.

@@ -96,6 +96,25 @@ func TestFirstBytesDecideWhoServes(t *testing.T) {
 	}
 }
 
+func TestLongestMatchServes(t *testing.T) {
+	inline := core.Protocol{Name: "inline", First: []string{"G", "T"}}
+	p := open(t, port.Config{}, inline, native, core.Protocol{Name: "web", First: []string{"GET /"}})
+	for text, want := range map[string]string{
+		"GET /a": "web", "GET a": "inline", "GETDEL a": "inline", "TTL a": "inline", "TLK": "native",
+	} {
+		link := dial(t, p)
+		for _, b := range []byte(text) {
+			if _, err := link.Write([]byte{b}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_ = link.(*net.TCPConn).CloseWrite()
+		if got := answer(t, link); got != want+" "+text {
+			t.Errorf("%q: got %q, want it from %s", text, got, want)
+		}
+	}
+}
+
 func TestFirstBytesMayComeOneByOne(t *testing.T) {
 	p := open(t, port.Config{}, native)
 	link := dial(t, p)

@@ -4,7 +4,6 @@ import (
 	"container/list"
 	"io"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -62,17 +61,42 @@ func (s *share) take(c net.Conn) {
 	}
 }
 
-// recognize returns the share of the protocol that begins with these bytes, or nil.
-func (p *Port) recognize(h head) *share {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, s := range p.shares {
-		first := s.protocol.First
-		if len(first) == 0 || slices.Contains(first, string(h[:2])) {
-			return s
+// recognize returns the share of the protocol that has the longest match with the head, or nil.
+// While a longer match is possible, it reads more of the head from r.
+func (p *Port) recognize(h *head, r io.Reader) (*share, error) {
+	for {
+		s, needsMore := p.match(*h)
+		if !needsMore || len(*h) == cap(*h) {
+			return s, nil
+		}
+		n, err := r.Read((*h)[len(*h):cap(*h)])
+		*h = (*h)[:len(*h)+n]
+		if n == 0 && err != nil {
+			return nil, err
 		}
 	}
-	return nil
+}
+
+// match is one step of recognize.
+func (p *Port) match(h head) (best *share, needsMore bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	longest := 0
+	for _, s := range p.shares {
+		if best == nil && len(s.protocol.First) == 0 {
+			best = s
+		}
+		for _, first := range s.protocol.First {
+			switch n := min(len(first), len(h)); {
+			case first[:n] != string(h[:n]):
+			case n < len(first):
+				needsMore = true
+			case n > longest:
+				best, longest = s, n
+			}
+		}
+	}
+	return best, needsMore
 }
 
 // head is the first bytes of a connection, as far as Read has not returned them.

@@ -43,7 +43,8 @@ func (p *Port) handshake(c *conn) (net.Conn, *share, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return &tlsConn{Conn: encrypted, head: head}, p.recognize(head), nil
+	s, err := p.recognize(&head, encrypted)
+	return &tlsConn{Conn: encrypted, head: head}, s, err
 }
 
 // negotiate returns the share that the protocols offered by a client select, if any, and the names

@@ -38,8 +38,8 @@ package redisapi
 //   - Trimming with ~ removes blocks of 100 entries or about 4 KiB, so lengths may differ.
 //   - Changes of consumer groups count for WATCH and tracking. Tracking ignores NOLOOP.
 //   - Blocked clients are also served when a STORE replaces a key of another type.
-//   - In a script, PUBLISH returns 0, results nest at most 28 deep, redis.set_repl takes only
-//     REPL_ALL, and only the flag no-writes has an effect. A script cannot call INFO, PUBSUB,
-//     SPUBLISH, SUBSTR or redis.acl_check_cmd.
+//   - In a script, results nest at most 28 deep, redis.set_repl takes only REPL_ALL, and only the
+//     flag no-writes has an effect. A script cannot call INFO, PUBSUB, SPUBLISH, SUBSTR or
+//     redis.acl_check_cmd.
 //   - Keyspace notifications refuse the class m, and e has no events. A key has no __keyspace@
 //     message if the channel would exceed 256 bytes, and no message at all if it exceeds 4 KiB.

@@ -112,12 +112,15 @@ func New(c Config, n Node) *Server {
 	return s
 }
 
+// firstCharacters begin an array of RESP, or a line of text as people type and save it.
+const firstCharacters = "*\ufeff\t\r\n \"'#ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+
 // Protocol implements core.Server. On a shared port, a connection may also begin with PING, SET,
 // AUTH or INFO as a plain line.
 func (s *Server) Protocol() core.Protocol {
 	return core.Protocol{
 		Name: "Redis", Address: s.config.Listen,
-		First: strings.Fields("*0 *1 *2 *3 *4 *5 *6 *7 *8 *9 PI pi SE se AU au IN in"),
+		First: strings.Split(firstCharacters, ""),
 		Full:  []byte("-ERR max number of clients reached\r\n"),
 		Plain: []byte("-ERR this port requires TLS\r\n"),
 	}
