@@ -11,7 +11,7 @@ import (
 
 // Service describes an outside service that the script may call; see docs/scripts/services.md. Only
 // URL is required. Its other fields are Method, Encoding, HeadersFile, SecretFile, CAFile, Timeout,
-// KeepsKeys, Allow, Headers, Machines, Parallel, Final and Dial.
+// KeepsKeys, Allow, Headers, Machines, Parallel, Rate, Final and Dial.
 type Service = outbox.Config
 
 // openServices checks the services and reads their files.

@@ -175,7 +175,7 @@ func New(host Host) *Caller { return &Caller{host: host, turns: map[string]*turn
 func (c *Caller) Close() {
 	for _, t := range c.turns {
 		t.settle()
-		t.give(t.held)
+		t.giveUnused(t.held)
 	}
 }
 
@@ -234,7 +234,7 @@ func (c *Caller) wake() {
 // queueOf returns the queue of a service in this term.
 func (c *Caller) queueOf(service string, p *Policy) *queue {
 	if c.turns[service] == nil {
-		c.turns[service] = &turn{gate: &p.gate, wake: c.host.Rouse}
+		c.turns[service] = &turn{gate: &p.gate, host: c.host}
 	}
 	if c.queues[service] == nil {
 		c.queues[service] = &queue{service: service, policy: p, turn: c.turns[service], hasMore: true}
@@ -307,7 +307,7 @@ func (c *Caller) read(q *queue, now time.Duration) {
 		query.IDs = append(query.IDs, r.id)
 	}
 	q.hasMore = false
-	c.ask(q, query, func(r core.Reply) { q.turn.give(free - c.started(q, due, r)) })
+	c.ask(q, query, func(r core.Reply) { q.turn.giveUnused(free - c.started(q, due, r)) })
 }
 
 // ask submits the one query of a queue that may be in progress.
@@ -401,6 +401,7 @@ func (c *Caller) start(q *queue, call *scripting.OutsideCall, again retry) (isSe
 	} else {
 		c.attempts.begin(q.service, call.ID, now, false)
 	}
+	q.turn.send()
 	c.host.Send(request, func(r Response) { c.responded(q, again, r) })
 	return true
 }

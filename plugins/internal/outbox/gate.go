@@ -17,6 +17,7 @@ type gate struct {
 	now   func() time.Duration
 
 	mu      sync.Mutex
+	pace    pace // only with a limit
 	taken   int
 	waiting []*turn
 	from    time.Duration // the start of the pause
@@ -26,9 +27,10 @@ type gate struct {
 // turn is one Caller's use of a gate. Its methods are called on the Caller's goroutine.
 type turn struct {
 	gate     *gate
-	wake     func() // Host.Rouse
-	held     int    // places
-	hasAsked bool   // take was called since the last call of settle
+	host     Host
+	held     int  // places
+	unsent   int  // those of them whose requests are reserved at the pace
+	hasAsked bool // take was called since the last call of settle
 }
 
 // pause lets no request start for a time.
@@ -64,7 +66,7 @@ func (g *gate) progress() (past, left time.Duration) {
 // wakeFirst wakes the Caller whose turn it is, if it can get a place.
 func (g *gate) wakeFirst() {
 	if len(g.waiting) > 0 && g.taken < g.limit {
-		g.waiting[0].wake()
+		g.waiting[0].host.Rouse()
 	}
 }
 
@@ -86,10 +88,37 @@ func (t *turn) take(want int) int {
 	if g.taken == g.limit || g.waiting[0] != t {
 		return 0
 	}
-	n := min(want, max(1, (g.limit-g.taken)/len(g.waiting)))
+	n, wait := g.pace.reserve(min(want, max(1, (g.limit-g.taken)/len(g.waiting))), g.now())
+	if n == 0 {
+		t.host.WakeAfter(wait)
+		return 0
+	}
+	if g.pace.interval > 0 {
+		t.unsent += n
+	}
 	g.waiting, g.taken, t.held = slices.Delete(g.waiting, 0, 1), g.taken+n, t.held+n
 	g.wakeFirst()
 	return n
+}
+
+// send counts the request of a place that was taken.
+func (t *turn) send() {
+	if g := t.gate; t.unsent > 0 {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		t.unsent--
+		g.pace.send(g.now())
+	}
+}
+
+// giveUnused returns n places that have sent no request.
+func (t *turn) giveUnused(n int) {
+	if g, unsent := t.gate, min(n, t.unsent); unsent > 0 {
+		g.mu.Lock()
+		t.unsent, g.pace.reserved = t.unsent-unsent, g.pace.reserved-unsent
+		g.mu.Unlock()
+	}
+	t.give(n)
 }
 
 // give returns n places.

@@ -75,6 +75,39 @@ func TestMachinesShareParallelAndPauses(t *testing.T) {
 	}
 }
 
+func TestNoSecondHasMoreRequestsThanTheRate(t *testing.T) {
+	for seed := range uint64(8) {
+		rng, rate := rand.New(rand.NewPCG(seed, 3)), []int{1, 7, 50, 300}[seed%4]
+		all, run := sharing(t, seed, Config{Rate: float64(rate)})
+		var sent []time.Duration
+		for _, w := range all {
+			w.respond = func(Request) *Response {
+				sent = append(sent, w.now)
+				return &Response{Status: []int{200, 200, 200, 500}[rng.IntN(4)]}
+			}
+		}
+		for n := range 900 {
+			all[n%3].pay("a", n)
+		}
+		run(2 * time.Second)
+		if len(sent) < 2*rate*9/10 {
+			t.Errorf("seed %d: got %d requests in 2 s at the rate %d", seed, len(sent), rate)
+		}
+		all[0].term, all[1].loses, all[2].loses = all[0].term+1, 10, 10
+		run(3 * time.Hour)
+		for i := rate; i < len(sent); i++ {
+			if within := sent[i] - sent[i-rate]; within < time.Second {
+				t.Fatalf("seed %d: got %d requests within %v, want at most %d", seed, rate+1, within, rate)
+			}
+		}
+		for n := range 900 {
+			if got := all[n%3].answers(n); got != "1" {
+				t.Fatalf("seed %d: the call %d has %s answers, want 1", seed, n, got)
+			}
+		}
+	}
+}
+
 func TestMachinesTakeTurns(t *testing.T) {
 	all, run := sharing(t, 0, Config{Parallel: 2})
 	for n := range 400 {

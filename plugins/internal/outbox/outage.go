@@ -81,7 +81,7 @@ func (c *Caller) probe(q *queue, now time.Duration) {
 		query := scripting.CallsQuery{Service: q.service, After: q.after, IDs: []string{call.id}}
 		c.ask(q, query, func(r core.Reply) {
 			sent := c.started(q, []retry{call}, r)
-			q.turn.give(1 - sent)
+			q.turn.giveUnused(1 - sent)
 			if sent > 0 && q.outage.isDown() { // a call that has ended or expired is no probe
 				q.outage.probed(now, isNew)
 			}

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -79,6 +80,12 @@ func NewPolicy(c Config, now func() time.Duration) (*Policy, error) {
 	}
 	if c.Parallel < 0 || c.Parallel > maxParallel {
 		return nil, fmt.Errorf("parallel is %d, want 1 to %d", c.Parallel, maxParallel)
+	}
+	var err error
+	if p.gate.pace, err = newPace(c.Rate); err != nil {
+		return nil, err
+	} else if c.Rate != 0 { // machines then take turns
+		p.gate.limit = cmp.Or(c.Parallel, Parallel)
 	}
 	for _, status := range c.Final {
 		if status < 300 || status > 599 {

@@ -50,6 +50,7 @@ type Config struct {
 	Headers  []string        // those of requests and their answers, or *; default none
 	Machines access.Machines // those that may use the service; default all
 	Parallel int             // concurrent calls of the node, up to 256; default 16 a machine
+	Rate     float64         // requests of the node a second; default no limit
 	Final    []int           // further statuses that end a call; default none
 
 	// Dial connects to host:port, for a program that has its own network; default TCP.

@@ -18,7 +18,7 @@ var serviceKeys = []string{
 	"service.*.url", "service.*.method", "service.*.encoding", "service.*.headers_file",
 	"service.*.secret_file", "service.*.ca_file", "service.*.timeout", "service.*.allow",
 	"service.*.headers", "service.*.machines", "service.*.parallel", "service.*.final",
-	"service.*.keeps_keys",
+	"service.*.keeps_keys", "service.*.rate",
 }
 
 // services returns the outside services of the file.
@@ -59,6 +59,14 @@ func setService(c *server.Service, key, text string) (err error) {
 		if c.Parallel, err = strconv.Atoi(text); err != nil || c.Parallel <= 0 {
 			return errors.New("parallel must be a number from 1 to 256")
 		}
+	case "rate":
+		count, unit, _ := strings.Cut(text, "/")
+		seconds := map[string]float64{"s": 1, "m": 60, "h": 3600}[strings.TrimSpace(unit)]
+		n, err := strconv.Atoi(strings.TrimSpace(count))
+		if err != nil || n <= 0 || seconds == 0 {
+			return errors.New("rate must be requests a second, minute or hour, such as 25/s, 100/m or 5/h")
+		}
+		c.Rate = float64(n) / seconds
 	case "final":
 		c.Final = make([]int, len(list))
 		for i := range list {
