@@ -86,8 +86,9 @@ func (c *collection) read(r io.Reader, path string) error {
 	if got := cmp.Or(meta.Name, core.DefaultMachine); got != cmp.Or(c.machine, got) {
 		return exit.Usagef("%s is a backup of machine %s, not of %s", path, got, c.machine)
 	}
-	c.index, c.time = meta.Snapshot.Index, meta.Snapshot.Time/1e6
+	c.time = meta.Snapshot.Time / 1e6
 	err = session.Wrap(c).Restore(body)
+	c.Index = meta.Snapshot.Index
 	if _, damage := io.Copy(io.Discard, body); damage != nil {
 		return damage
 	}
@@ -100,6 +101,6 @@ func (c *collection) read(r io.Reader, path string) error {
 
 // Restore implements core.StateMachine.
 func (c *collection) Restore(r io.Reader) (err error) {
-	c.rows, c.count, err = scripting.SnapshotRows(r, c.name, c.time, c.scratch)
+	c.rows, c.ExportHead, err = scripting.SnapshotRows(r, c.name, c.time, c.scratch)
 	return err
 }

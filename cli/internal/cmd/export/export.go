@@ -1,7 +1,7 @@
 // Package export is the command that writes a collection as JSON lines or CSV.
 //
 // A node sends the rows from one frozen view, and the command writes them as they arrive: see
-// source.go. A file of --snapshot is a whole backup: see backup.go.
+// source.go. A file of --snapshot is a whole backup: see backup.go. query.go exports a query.
 // Package past gives the rows of an earlier moment as a node would send them.
 package export
 
@@ -32,8 +32,11 @@ import (
 // options are the options of the command.
 type options struct {
 	connect.Options
-	collection string
-	file       string // -: standard output
+	collection string // or the query
+	isQuery    bool
+	args       []string // of the query
+	columns    *bool    // nil: for a query, and for a map with a class
+	file       string   // -: standard output
 	format     rowfile.Format
 	snapshot   string // a backup to read instead of the cluster
 	named      string // the machine that the command line names; empty: none
@@ -44,23 +47,28 @@ type options struct {
 // New returns the command.
 func New(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "export", Usage: "write a collection as JSON lines or CSV", ArgsUsage: "COLLECTION [FILE]",
+		Name: "export", Usage: "write a collection or a query as JSON lines or CSV",
+		ArgsUsage: "NAME [FILE] [ARGS…]",
 		Description: "Writes all rows of a collection from a consistent state that includes every\n" +
 			"acknowledged write. Each row is followed by its nested rows. FILE appears only when it\n" +
 			"is complete; without FILE, the rows go to standard output. The command needs permission\n" +
-			"to take a backup.\n\n" + past.Help +
+			"to take a backup. With --query, it writes the list that the query NAME returns for ARGS,\n" +
+			"and needs only permission for that query.\n\n" + past.Help +
 			"With a pattern, FILE is a directory, which gets a file for each machine that matches.\n\n" +
 			"  tidelock export kv kv.csv\n" +
+			"  tidelock export --query invoices march.csv 2027-03\n" +
 			"  tidelock export orders | jq .value.total\n" +
 			"  tidelock export orders today --on-machine 'tenant-*'\n" +
 			"  tidelock export orders earlier.jsonl --before 1207\n" +
 			"  tidelock export kv monday.jsonl --snapshot monday.tar",
 		Flags: slices.Concat(connect.MachineFlags(), []cli.Flag{
 			rowfile.FormatFlag("jsonl"),
-			&cli.StringFlag{Name: "snapshot", Usage: "read this backup `FILE` instead of the cluster"},
+			&cli.BoolFlag{Name: "query", Usage: "NAME is a query", DisableDefaultText: true},
+			&cli.BoolFlag{Name: "columns", Usage: "in CSV, give each field of the values a column",
+				DefaultText: "for a query, and for a map with a class"},
 			&cli.BoolFlag{Name: "force", Usage: "replace an existing file", DisableDefaultText: true},
-			fleet.ParallelFlag(),
-		}, past.Flags()),
+		}, past.Flags(), program.Flags("other sources", fleet.ParallelFlag(),
+			&cli.StringFlag{Name: "snapshot", Usage: "read this backup `FILE` instead of the cluster"})),
 		Action: func(c *cli.Context) error {
 			file := cmp.Or(c.Args().Get(1), "-")
 			err := export(env, c, file)
@@ -74,13 +82,21 @@ func New(env connect.Env) *cli.Command {
 }
 
 func export(env connect.Env, c *cli.Context, file string) error {
-	common, err := connect.Parse(env.TakingPatterns(), c, 1, 2)
+	most := 2
+	if c.Bool("query") {
+		most = connect.Any
+	}
+	common, err := connect.Parse(env.TakingPatterns(), c, 1, most)
 	if err != nil {
 		return err
 	}
 	o := options{
 		Options: common, collection: c.Args().First(), file: file, snapshot: c.String("snapshot"),
-		meter: progress.New(env.Err),
+		meter: progress.New(env.Err), isQuery: c.Bool("query"),
+		args: c.Args().Slice()[min(2, c.NArg()):],
+	}
+	if c.IsSet("columns") {
+		o.columns = new(c.Bool("columns"))
 	}
 	if program.Said(c, args.OnMachine) {
 		o.named = c.String(args.OnMachine)
@@ -91,9 +107,8 @@ func export(env connect.Env, c *cli.Context, file string) error {
 	if o.format, err = rowfile.FormatOf(c, o.file); err != nil {
 		return err
 	}
-	if o.format == "" && isOfSpreadsheet(o.file) {
-		return exit.Usagef("export cannot write the format that the name %s suggests; name the "+
-			"file .csv or .jsonl, or set --format", o.file)
+	if err := o.check(); err != nil {
+		return err
 	}
 	parallel, err := fleet.Parallel(c, common, o.past.Parallel(parallelExports))
 	if err != nil {
@@ -109,6 +124,23 @@ func export(env connect.Env, c *cli.Context, file string) error {
 		return err
 	}
 	return o.Print(o.run(c.Context))
+}
+
+// check refuses options that do not go together.
+func (o options) check() error {
+	switch {
+	case o.format == "" && isOfSpreadsheet(o.file):
+		return exit.Usagef("export cannot write the format that the name %s suggests; name the "+
+			"file .csv or .jsonl, or set --format", o.file)
+	case o.isQuery && o.format == "" && o.file != "-" && o.Pattern == "":
+		return exit.Usagef("FILE comes before the arguments of the query, and %s ends neither in .csv "+
+			"nor in .jsonl; name such a file, or - for standard output", o.file)
+	case o.isQuery && o.snapshot != "":
+		return exit.Usagef("--query cannot read --snapshot; restore it as a machine, and export that")
+	case o.columns != nil && o.format != rowfile.CSV:
+		return exit.Usagef("--columns needs CSV; name the file .csv, or add --format csv")
+	}
+	return nil
 }
 
 // isOfSpreadsheet reports whether the name of a file says a format of tables other than CSV.
@@ -143,10 +175,14 @@ func (o options) print(ctx context.Context) error {
 
 // write writes the rows of a source to the file or to standard output.
 func (o options) write(ctx context.Context, c source) (_ exported, err error) {
-	result := exported{File: o.file, Index: c.index}
+	result := exported{File: o.file, Index: c.Index}
+	layout := rowfile.Layout{
+		Format: o.format, IsBare: c.isBare, Fields: c.Fields, HasMark: o.file != "-",
+		HasColumns: *cmp.Or(o.columns, new(o.isQuery || len(c.Fields) > 0)),
+	}
 	write := func(w io.Writer) error {
-		o.meter.Step("exporting", c.count, progress.Rows)
-		return rowfile.Write(w, cmp.Or(o.format, rowfile.JSONLines), c.rows, func() error {
+		o.meter.Step("exporting", c.Count, progress.Rows)
+		return rowfile.Write(w, layout, c.rows, func() error {
 			result.Rows++
 			o.meter.Add(1)
 			return ctx.Err()

@@ -19,16 +19,16 @@ const maxAttempts = 3
 
 // source has the rows of a collection in one state.
 type source struct {
-	index core.Index
-	rows  rowfile.Rows
-	count int64 // an upper bound
+	reserved.ExportHead
+	rows   rowfile.Rows
+	isBare bool // see rowfile.Layout
 }
 
 // check returns an error unless the state includes an entry. A resync may have set it back.
 func (s source) check(atLeast core.Index) error {
-	if s.index < atLeast {
+	if s.Index < atLeast {
 		return fmt.Errorf("%w: the node fell back to entry %d during the export, which needs entry %d",
-			client.ErrBackup, s.index, atLeast)
+			client.ErrBackup, s.Index, atLeast)
 	}
 	return nil
 }
@@ -48,8 +48,17 @@ func (o options) run(ctx context.Context) (result exported, err error) {
 	if o.snapshot != "" {
 		return o.fromBackup(ctx)
 	}
+	if o.isQuery {
+		err = o.past.Query(ctx, func(at connect.Options) (err error) {
+			result, err = o.fromQuery(ctx, at)
+			return err
+		})
+		return result, err
+	}
 	if !o.past.IsZero() {
-		asked := core.BackupRequest{Collection: o.collection, Passes: passesOf(o.format)}
+		asked := core.BackupRequest{
+			Format: reserved.ExportsFields, Collection: o.collection, Passes: passesOf(o.format),
+		}
 		err = o.past.Export(ctx, asked, func(in io.Reader) (err error) {
 			result, err = o.fromStream(ctx, in, new(core.Index))
 			return err
@@ -94,13 +103,14 @@ func (o options) fromStream(
 		return exported{}, err
 	}
 	passes := 0
-	from := source{r.Index, func(yield func(scripting.SnapshotRow, error) bool) {
+	from := source{ExportHead: r.ExportHead}
+	from.rows = func(yield func(scripting.SnapshotRow, error) bool) {
 		passes++
 		r.Pass(func(f reserved.ExportedRow, err error) bool {
 			row := scripting.SnapshotRow{Map: f[0], Owner: f[1], Key: f[2], Value: f[3], Expires: f[4]}
 			return yield(row, err)
 		})
-	}, r.Count}
+	}
 	if err := from.check(*atLeast); err != nil {
 		return exported{}, err
 	}

@@ -4,9 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
-	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/input/rowfile"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -39,7 +36,7 @@ func (b *binder) convert(f field, t *valuetype.Type, row *rowfile.Row) (_ []byte
 			quote.Shell(f.column+"="+asNumber), quote.Shell(f.column+"="+asText))
 	case isExpires(f.Name) && !f.isInner && t.Accepts([]byte(zero)),
 		t.IsTime() && !t.Accepts(f.Value):
-		b.buf, err = appendMilliseconds(b.buf, strings.TrimSpace(string(text)))
+		b.buf, err = rowfile.AppendMilliseconds(b.buf, string(text))
 		return b.buf[from:], err
 	case !f.IsCell:
 		return f.Value, nil
@@ -79,16 +76,11 @@ func errCell(t *valuetype.Type, text []byte, err error) error {
 var spreadsheetNumber = quote.Pattern(`^[-+−(]?(\p{Sc}\p{Zs}?)?-?` +
 	`((\d+|\d{1,3}([.,'’\p{Zs}]\d{3})+)([.,]\d*)?|[.,]\d+)([eE][-+]?\d+)?(\p{Zs}?[%\p{Sc}])?\)?$`)
 
-// roundedInteger matches an integer of 12 to 30 digits as a spreadsheet shows and saves it.
-var roundedInteger = quote.Pattern(`^\s*-?[1-9]([.,]\d{1,10})?E\+(1[1-9]|2\d)\s*$`)
-
 // isRounded reports whether a cell may be an id that has lost digits. A parameter that takes
 // fractions and no text gets a measurement.
 func isRounded(text []byte, t *valuetype.Type) bool {
-	if len(text) > maxNumber || !bytes.Contains(text, []byte("E+")) || !roundedInteger().Match(text) {
-		return false
-	}
-	return t.Accepts([]byte(emptyText)) || !t.Accepts(value.AppendNumber(nil, 0.5))
+	return rowfile.IsRounded(text) &&
+		(t.Accepts([]byte(emptyText)) || !t.Accepts(value.AppendNumber(nil, 0.5)))
 }
 
 // maxNumber bounds the text that may be a number, in bytes.
@@ -112,18 +104,4 @@ func (b *binder) checkText(f field, text []byte, t *valuetype.Type, line int) {
 	b.warn(f.column, "line %d: the column %.64q is imported as text, although %q looks like %s. To "+
 		"convert it, add --type %s or declare the type of the parameter; if it is text, add --type %s",
 		line, f.column, text, what, quote.Shell(f.column+"="+as), quote.Shell(f.column+"="+asText))
-}
-
-func appendMilliseconds(dst []byte, text string) ([]byte, error) {
-	if ms, err := strconv.ParseInt(text, 10, 54); err == nil {
-		return value.AppendNumber(dst, float64(ms)), nil
-	}
-	spelled := strings.Replace(strings.ToUpper(text), " ", "T", 1)
-	for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
-		if t, err := time.Parse("2006-01-02T15:04:05"+zone, spelled); err == nil {
-			return value.AppendNumber(dst, float64(t.UnixMilli())), nil
-		}
-	}
-	return dst, fmt.Errorf("%.40q is neither a time with a zone, such as 2030-01-31T12:00:00Z, nor "+
-		"milliseconds since 1970", text)
 }

@@ -127,7 +127,8 @@ func fileOf(t *testing.T, name string, rows rowfile.Rows) exampleFile {
 	}
 	for _, format := range []rowfile.Format{rowfile.JSONLines, rowfile.CSV} {
 		var text strings.Builder
-		if err := rowfile.Write(&text, format, rows, func() error { return nil }); err != nil {
+		layout := rowfile.Layout{Format: format, HasColumns: true}
+		if err := rowfile.Write(&text, layout, rows, func() error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 		f.text[format] = text.String()

@@ -28,17 +28,20 @@ type sheet struct {
 	headerLine int
 	isPadded   bool // the header pads its names, so spaces around cells are trimmed
 	columns    []column
-	cells      []byte // of the current row, one after the other
-	ends       []int  // the end of each cell in cells
-	label      []byte // the first cell with text of the last row, cut to maxLabel+1 bytes
+	members    []*column // those of the fields of the value
+	cells      []byte    // of the current row, one after the other
+	ends       []int     // the end of each cell in cells
+	label      []byte    // the first cell with text of the last row, cut to maxLabel+1 bytes
 	labelLine  int
 
 	valueColumn string // see Config
 }
 
 type column struct {
-	name   string // empty: its cells must be empty
-	isJSON bool
+	name     string // empty: its cells must be empty
+	suffix   string
+	isMember bool   // its name begins with memberPrefix
+	field    []byte // of such a column, in the current row; nil: none
 }
 
 // record reads the header, or else a row.
@@ -63,7 +66,7 @@ func (r *Reader) record(line []byte) error {
 			r.label = append(r.label, text[:min(len(text), maxLabel+1)]...)
 		}
 		if i < len(r.columns) && r.columns[i].name != "" {
-			if err := r.field(r.columns[i], cell); err != nil {
+			if err := r.field(&r.columns[i], cell); err != nil {
 				return err
 			}
 		} else if len(bytes.TrimSpace(cell)) > 0 {
@@ -72,7 +75,7 @@ func (r *Reader) record(line []byte) error {
 				r.headerLine, r.delimiter)
 		}
 	}
-	return nil
+	return r.joinMembers()
 }
 
 // maxLabel bounds the text that may label a summary, in bytes.
@@ -92,28 +95,49 @@ func (r *Reader) Summary() (line int, label string) {
 	return r.labelLine, string(r.label)
 }
 
-// field adds a cell to the row. An empty cell is no field, but for text in the column Value.
-func (r *Reader) field(c column, cell []byte) (err error) {
-	from := len(r.buf)
-	switch {
-	case len(cell) == 0 && (c.isJSON || !r.isValue(c)):
+// field adds a cell to the row. An empty cell is no field, unless its column keeps empty text.
+func (r *Reader) field(c *column, cell []byte) (err error) {
+	from, isText := len(r.buf), c.suffix == "" || c.suffix == textSuffix
+	switch c.field = nil; {
+	case len(cell) == 0 && !r.keepsEmpty(c):
 		return nil
-	case !c.isJSON:
+	case isText:
 		if len(cell) > 0 && cell[0] == '\'' && looksLikeFormula(string(cell)) {
 			cell = cell[1:]
 		}
 		r.buf = value.AppendString(r.buf, cell)
+	case IsRounded(cell):
+		err = fmt.Errorf("a spreadsheet has rounded %q, and its last digits are lost; format the "+
+			"column as text there, or write e in lower case if the number is exact", cell)
+	case c.suffix == timeSuffix:
+		r.buf, err = AppendMilliseconds(r.buf, string(cell))
+	case cell[0] == '\'' && isLongInteger(cell[1:]):
+		r.buf, err = ParseCell(r.buf, cell[1:], false)
 	default:
-		if r.buf, err = ParseCell(r.buf, cell, r.row.HasSemicolons); err != nil {
-			return fmt.Errorf("%s: %w", c.name, err)
-		}
+		r.buf, err = ParseCell(r.buf, cell, r.row.HasSemicolons)
 	}
-	r.row.Fields = append(r.row.Fields, Field{c.name, r.buf[from:], !c.isJSON})
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s: %w", c.name, err)
+	case c.isMember:
+		c.field = r.buf[from:]
+	default:
+		r.row.Fields = append(r.row.Fields, Field{c.name, r.buf[from:], isText})
+	}
 	return nil
 }
 
-func (r *Reader) isValue(c column) bool {
-	return strings.EqualFold(c.name, Value) || strings.EqualFold(c.name, r.valueColumn)
+func (r *Reader) keepsEmpty(c *column) bool {
+	isValue := strings.EqualFold(c.name, Value) || strings.EqualFold(c.name, r.valueColumn)
+	return c.suffix == textSuffix || c.suffix == "" && isValue && r.members == nil
+}
+
+// roundedInteger matches an integer of 12 to 30 digits as a spreadsheet shows and saves it.
+var roundedInteger = quote.Pattern(`^\s*-?[1-9]([.,]\d{1,14})?E\+0?(1[1-9]|2\d)\s*$`)
+
+// IsRounded reports whether a cell may be an integer that has lost digits in a spreadsheet.
+func IsRounded(cell []byte) bool {
+	return len(cell) <= maxLabel && bytes.Contains(cell, []byte("E+")) && roundedInteger().Match(cell)
 }
 
 // IsBoolean reports whether a cell is true or false, in any case.
@@ -175,10 +199,7 @@ func (r *Reader) header(line []byte) error {
 		return err
 	}
 	for i := range r.ends {
-		c := column{name: strings.TrimFunc(string(r.cell(i)), isBlank)}
-		if n := len(c.name) - len(jsonSuffix); n >= 0 && strings.EqualFold(c.name[n:], jsonSuffix) {
-			c = column{c.name[:n], true}
-		}
+		c := columnOf(strings.TrimFunc(string(r.cell(i)), isBlank))
 		isSame := func(o column) bool { return o.name == c.name }
 		if c.name != "" && slices.ContainsFunc(r.columns, isSame) {
 			return fmt.Errorf("the header has the column %.64q twice", c.name)
@@ -191,15 +212,20 @@ func (r *Reader) header(line []byte) error {
 	if len(r.columns) == 0 { // an empty row before the header
 		r.columns = nil
 	}
+	r.findMembers()
 	return nil
 }
 
-// Columns returns the names in the header of a CSV file, once it is read.
+// Columns returns the names in the header of a CSV file, once it is read. Value stands for the
+// columns of its fields.
 func (r *Reader) Columns() (names []string) {
 	for _, c := range r.columns {
-		if r.format == CSV && c.name != "" {
+		if r.format == CSV && c.name != "" && !c.isMember {
 			names = append(names, c.name)
 		}
+	}
+	if r.members != nil && !slices.Contains(names, Value) {
+		names = append(names, Value)
 	}
 	return names
 }

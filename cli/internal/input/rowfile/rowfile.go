@@ -1,10 +1,10 @@
 // Package rowfile reads and writes the rows of export and import, as JSON lines or CSV.
 //
 // A line of JSON is an object, with values as in package jsonvalue. A CSV file has a header. Its
-// cells are text, or JSON if the name of the column ends in ":json". Text that a spreadsheet would
-// take for a formula is written after an apostrophe, which reading removes; a negative number is
-// no formula. Text with a formula after a semicolon, a tab or a line end is written as JSON, with
-// an escape for that character.
+// cells are text, unless the name of the column has a suffix such as ":json". Columns named
+// "value.FIELD" make up the value. Text that a spreadsheet would take for a formula is written
+// after an apostrophe, which reading removes; a negative number is no formula. Text with a formula
+// after a semicolon, a tab or a line end is written as JSON, with an escape for that character.
 package rowfile
 
 import (
@@ -47,8 +47,12 @@ func IsExported(name string) bool {
 	return slices.Contains(names[:], name)
 }
 
-// jsonSuffix ends the name of a column whose cells are JSON.
-const jsonSuffix = ":json"
+// The ends of the names of columns, which say how to read their cells.
+const (
+	jsonSuffix = ":json"
+	timeSuffix = ":time" // as milliseconds since 1970
+	textSuffix = ":text" // an empty cell is the empty string, and not a missing field
+)
 
 // FormatFlag is the flag that FormatOf reads.
 func FormatFlag(otherwise string) cli.Flag {

@@ -129,7 +129,7 @@ func TestRowAfterANegativeKeyIsNoFormula(t *testing.T) {
 	}
 	var file strings.Builder
 	rows := func(yield func(scripting.SnapshotRow, error) bool) { yield(row, nil) }
-	err := Write(&file, CSV, rows, func() error { return nil })
+	err := Write(&file, Layout{Format: CSV}, rows, func() error { return nil })
 	if want := "key:json,value\n-1,\"2+3\"\n"; err != nil || file.String() != want {
 		t.Errorf("got %q, %v, want %q", &file, err, want)
 	}
@@ -143,7 +143,7 @@ func TestNegativeAmountsAreNumbers(t *testing.T) {
 		{"a", "'-1", "a,''-1"}, {"a", " -1", "a,' -1"}, {"a", "-1e999", "a,'-1e999"},
 	} {
 		var file strings.Builder
-		err := Write(&file, CSV, rowsOf(nil, c[0], c[1]), func() error { return nil })
+		err := Write(&file, Layout{Format: CSV}, rowsOf(nil, c[0], c[1]), func() error { return nil })
 		if want := "key,value\n" + c[2] + "\n"; err != nil || file.String() != want {
 			t.Errorf("got %q, %v, want %q", &file, err, want)
 		}
@@ -219,7 +219,8 @@ func FuzzTextGoesRoundAndIsNoFormula(f *testing.F) {
 		var file bytes.Buffer
 		for _, format := range []Format{JSONLines, CSV} {
 			file.Reset()
-			if err := Write(&file, format, rowsOf(nil, key, text), func() error { return nil }); err != nil {
+			err := Write(&file, Layout{Format: format}, rowsOf(nil, key, text), func() error { return nil })
+			if err != nil {
 				t.Fatal(err)
 			}
 			if got, want := read(file.String(), ""), fmt.Sprintf("key=%s value=%s |", k, v); got != want {
@@ -264,7 +265,7 @@ func TestPartialExportCannotBeRead(t *testing.T) {
 	for _, format := range []Format{JSONLines, CSV} {
 		for _, rows := range []Rows{rowsOf(nil, "a", "b"), rowsOf(stop, "a", "b")} {
 			var file strings.Builder
-			err := Write(&file, format, rows, func() error { return stop })
+			err := Write(&file, Layout{Format: format}, rows, func() error { return stop })
 			if got := read(file.String()+Incomplete, ""); err != stop || !strings.Contains(got, "line ") {
 				t.Errorf("%q gives %q after the error %v", &file, got, err)
 			}
