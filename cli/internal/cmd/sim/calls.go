@@ -10,9 +10,12 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/plugins/sim"
 	"github.com/tidelock-raft/tidelock/scripting"
 	"github.com/tidelock-raft/tidelock/scripting/luatest"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // ruleCrash is the rule that is violated if a call, a timer or an answer crashes the script.
@@ -26,14 +29,15 @@ type watcher struct {
 	w      *sim.World
 	calls  tallies
 	madeUp map[*sim.Operation]bool
-	held   core.Index        // the index of the last answer counted as held
-	timers map[timerRun]bool // the failures and timeouts that are counted
+	extra  map[*sim.Operation]bool // queries that the simulator adds to a workload
+	held   core.Index              // the index of the last answer counted as held
+	timers map[timerRun]bool       // the failures and timeouts that are counted
 }
 
 // watch starts a watcher in a world whose hosts run.
 func (m *machine) watch(w *sim.World, calls tallies) *watcher {
 	c := &watcher{m: m, w: w, calls: calls, madeUp: map[*sim.Operation]bool{}}
-	c.timers = map[timerRun]bool{}
+	c.timers, c.extra = map[timerRun]bool{}, map[*sim.Operation]bool{}
 	w.Watch(c)
 	for _, h := range w.Hosts {
 		if h.Up() {
@@ -91,18 +95,32 @@ func (c *watcher) timedOut(call *scripting.OutsideCall, f *core.Failure) {
 
 // Ended implements sim.Observer.
 func (c *watcher) Ended(op *sim.Operation) {
-	if op.Fate != sim.Acked || strings.HasPrefix(op.Name, "@") {
+	if strings.HasPrefix(op.Name, "@") {
 		return
 	}
-	f := op.Reply.Result.Failure
-	if f != nil && f.Code == scripting.NoScript { // a stale query, at a host that is behind
+	f, fate := op.Reply.Result.Failure, op.Fate
+	if fate == sim.Acked && f != nil && isOfNode(f.Code) {
+		fate = sim.Refused
+	}
+	if !c.extra[op] {
+		c.calls.fates[fate]++
+	}
+	if fate != sim.Acked {
 		return
 	}
-	c.calls.count(op, f)
+	c.calls.count(op, f, c.extra[op])
 	c.m.reach.Called(op.Name, op.Query, f)
 	if luatest.IsCrash(f) && !c.madeUp[op] {
 		c.w.Fail(ruleCrash, "%s: %v", callOf(op), f)
 	}
+}
+
+// isOfNode reports whether a node refuses a call with this code, before the script gets it.
+func isOfNode(code string) bool {
+	return code == scripting.NoScript || reserved.IsNoRoom(code) || slices.Contains([]string{
+		session.CodeDone, session.CodeWindow, session.CodeKeysFull, session.CodeNoKeys,
+		session.CodeKeyForgotten, access.CodeOutdated, access.CodePending,
+	}, code)
 }
 
 // function identifies a command or a query.
@@ -116,30 +134,36 @@ const succeeded = "ok"
 
 // tally has the results of the calls of a function.
 type tally struct {
-	results        luatest.Tally
+	results        luatest.Tally // without the queries that the simulator adds to a workload
 	calls, crashes int
 	failure, crash string // the first of each, with its call
 }
 
-// tallies has the results of calls, by function.
-type tallies map[function]*tally
+// tallies has the outcomes of calls.
+type tallies struct {
+	by    map[function]*tally // of those that the script has answered
+	fates map[sim.Fate]uint64 // as tally.results
+}
+
+func newTallies() tallies { return tallies{map[function]*tally{}, map[sim.Fate]uint64{}} }
 
 func (all tallies) of(f function) *tally {
-	if all[f] == nil {
-		all[f] = &tally{results: luatest.Tally{}}
+	if all.by[f] == nil {
+		all.by[f] = &tally{results: luatest.Tally{}}
 	}
-	return all[f]
+	return all.by[f]
 }
 
 // count counts a call. The failure may be nil.
-func (all tallies) count(op *sim.Operation, f *core.Failure) {
+func (all tallies) count(op *sim.Operation, f *core.Failure, isExtra bool) {
 	t := all.of(function{name: op.Name, isQuery: op.Query})
 	t.calls++
+	if !isExtra {
+		t.results[cmp.Or(f, &core.Failure{Code: succeeded}).Code]++
+	}
 	if f == nil {
-		t.results[succeeded]++
 		return
 	}
-	t.results[f.Code]++
 	if t.failure == "" {
 		t.failure = fmt.Sprintf("%s: %v", callOf(op), f)
 	}
@@ -153,7 +177,10 @@ func (all tallies) count(op *sim.Operation, f *core.Failure) {
 
 // add adds the counts of another world.
 func (all tallies) add(other tallies) {
-	for f, from := range other {
+	for fate, n := range other.fates {
+		all.fates[fate] += n
+	}
+	for f, from := range other.by {
 		t := all.of(f)
 		t.calls, t.crashes = t.calls+from.calls, t.crashes+from.crashes
 		t.failure, t.crash = cmp.Or(t.failure, from.failure), cmp.Or(t.crash, from.crash)
@@ -166,7 +193,7 @@ func (all tallies) add(other tallies) {
 // sum adds up the results of all functions.
 func (all tallies) sum() luatest.Tally {
 	sum := luatest.Tally{}
-	for _, t := range all {
+	for _, t := range all.by {
 		for code, n := range t.results {
 			sum[code] += n
 		}
@@ -176,15 +203,16 @@ func (all tallies) sum() luatest.Tally {
 
 // functions returns the functions that were called, by name.
 func (all tallies) functions() []function {
-	return slices.SortedFunc(maps.Keys(all), func(a, b function) int {
-		return cmp.Or(strings.Compare(a.name, b.name), strings.Compare(all[a].failure, all[b].failure))
+	return slices.SortedFunc(maps.Keys(all.by), func(a, b function) int {
+		return cmp.Or(strings.Compare(a.name, b.name),
+			strings.Compare(all.by[a].failure, all.by[b].failure))
 	})
 }
 
 // crashes describes the crashes of each function that has had any.
 func (all tallies) crashes() (lines []string) {
 	for _, f := range all.functions() {
-		if t := all[f]; t.crashes > 0 {
+		if t := all.by[f]; t.crashes > 0 {
 			lines = append(lines, fmt.Sprintf("%d of %d calls of %s had a script error, such as "+
 				"%s", t.crashes,
 				t.calls, f.name, t.crash))
@@ -201,11 +229,11 @@ const enoughCalls = 50
 // subject names what is untested, as in "count was".
 func (all tallies) untested(m *machine) (reasons []string, subject string) {
 	var names []string
-	commands, first := tallies{}, "the workload has no command"
+	commands, first := newTallies(), "the workload has no command"
 	for _, f := range slices.Backward(all.functions()) {
-		t := all[f]
+		t := all.by[f]
 		if !f.isQuery && f.name != failedTimers {
-			commands[f], first = t, "such as "+t.failure
+			commands.by[f], first = t, "such as "+t.failure
 		}
 		if t.crashes == t.calls && (t.calls >= enoughCalls || m.alwaysCrashes(f)) {
 			reasons = append(reasons, fmt.Sprintf("all %d calls of %s had a script error, such as %s; if "+

@@ -61,7 +61,7 @@ type failure struct {
 
 func newReport(o Options) *report {
 	return &report{o: o, First: o.Seed, Faults: map[string]uint64{}, States: map[string]uint64{},
-		calls: tallies{}}
+		calls: newTallies()}
 }
 
 // add counts an outcome, and prints it if it is a failure. Its error ends the run: it is errFailed,
@@ -276,6 +276,9 @@ func (r *report) print(took time.Duration) error {
 		r.Trace = ""
 	}
 	r.Results = r.calls.sum()
+	if fates := r.calls.fates; r.o.Script != "" {
+		r.Acked, r.Unknown, r.Refused = fates[sim.Acked], fates[sim.Unknown], fates[sim.Refused]
+	}
 	if r.o.JSON {
 		return connect.PrintJSON(r.o.Out, r)
 	}
@@ -294,10 +297,10 @@ func (r *report) print(took time.Duration) error {
 	}
 	fmt.Fprintf(&b, "simulated %v in %v, %.3g times as fast; %d events, %.0f a second\n",
 		duration(r.Virtual), duration(r.Real), r.Ratio, r.Events, float64(r.Events)/max(r.Real, 1e-9))
-	fmt.Fprintf(&b, "operations: %d acknowledged, %d of unknown outcome, %d refused; leaders: %d\n",
+	fmt.Fprintf(&b, "calls: %d answered, %d of unknown outcome, %d refused by a node; leaders: %d\n",
 		r.Acked, r.Unknown, r.Refused, r.Elected)
 	if len(r.Results) > 0 {
-		fmt.Fprintf(&b, "results: %s\n", fold(r.Results.String(), "  "))
+		fmt.Fprintf(&b, "the script's answers: %s\n", fold(r.Results.String(), "  "))
 	}
 	if r.Failed == 0 {
 		for _, crash := range r.calls.crashes() {

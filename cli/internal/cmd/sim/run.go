@@ -105,7 +105,7 @@ type outcome struct {
 
 // playSeed runs the world of a seed.
 func (o *Options) playSeed(seed uint64) outcome {
-	world, calls := o.world(seed), tallies{}
+	world, calls := o.world(seed), newTallies()
 	if o.machine == nil {
 		return outcome{play(world), calls}
 	}

@@ -57,7 +57,8 @@ func (l *workload) admitted(command string, args []any) *sim.Operation {
 	op := &sim.Operation{Name: command, Args: args}
 	if !l.m.admits(command, args) {
 		l.watcher.calls.count(op, &core.Failure{Code: scripting.BadArguments,
-			Message: "the arguments do not have the declared types"})
+			Message: "the arguments do not have the declared types"}, false)
+		l.watcher.calls.fates[sim.Acked]++
 		return l.query()
 	}
 	return op

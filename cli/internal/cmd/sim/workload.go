@@ -183,6 +183,7 @@ func (l *workload) next(c *sim.Client) *sim.Operation {
 		op = &sim.Operation{Name: last.Name, Args: last.Args, Query: last.Query, Level: last.Level,
 			MaxStale: last.MaxStale, User: last.User, Claims: last.Claims, Data: last.Data}
 		l.watcher.madeUp[op], l.records[op] = l.watcher.madeUp[last], record
+		l.watcher.extra[op] = l.watcher.extra[last]
 	} else {
 		op = l.draw()
 	}
@@ -262,7 +263,7 @@ func (l *workload) query() *sim.Operation {
 		args[i] = l.pool[l.rng.IntN(len(l.pool))]
 	}
 	op := l.asking(q.name, args)
-	op.User, op.Claims = l.user, l.claims
+	op.User, op.Claims, l.watcher.extra[op] = l.user, l.claims, l.calls != nil
 	return l.madeUp(op, q)
 }
 
