@@ -1,50 +1,98 @@
--- queue: every job is done, the oldest first, even if workers fail.
+-- queue: every job ends done or dead, and only the worker with its lease ends it.
+
+-- take asks again after an answer without a job, as a worker does.
+local function take(t) return t.call("take") or t.call("take") end
 
 return {
   tests = {
-    ["jobs are taken in order, each by one worker"] = function(t)
-      t.equal(t.call("push", "mail"), 1)
-      t.equal(t.call("push", { pages = 3 }), 2)
-      t.equal(t.call("take", "w1"), { number = 1, payload = "mail" })
-      t.equal(t.call("take", "w2"), { number = 2, payload = { pages = 3 } })
-      t.equal(t.call("take", "w3"), nil)
-      t.equal(t.query("len"), 2)
+    ["jobs are taken by priority, then in order, each by one worker"] = function(t)
+      t.call("push", "first")
+      t.call("push", { pages = 3 })
+      t.call("push", "urgent", 5)
+      t.call("push", "idle", -1)
+      for _, want in ipairs { "urgent", "first", { pages = 3 }, "idle" } do t.equal(take(t).payload, want) end
+      t.equal(take(t), nil)
+      t.equal(t.query("counts"), { waiting = 0, leased = 4, paused = 0, dead = 0 })
     end,
 
     ["a job that is done is gone"] = function(t)
       t.call("push", "mail")
-      t.call("take", "w1")
-      t.call("done", 1, "w1")
-      t.equal(t.query("len"), 0)
-      t.fails("not_yours", "done", 1, "w1")
-      t.equal(t.call("push", "next"), 2, "numbers are not used again")
+      local job = take(t)
+      t.fails("not_yours", "done", job.id, job.token + 1)
+      t.call("done", job.id, job.token)
+      t.fails("not_yours", "done", job.id, job.token)
+      t.equal(t.query("counts"), { waiting = 0, leased = 0, paused = 0, dead = 0 })
     end,
 
-    ["only the worker that has a job can say that it is done"] = function(t)
+    ["heartbeats keep a job, and a silent worker loses it"] = function(t)
       t.call("push", "mail")
-      t.fails("not_yours", "done", 1, "w1")
-      t.call("take", "w1")
-      t.fails("not_yours", "done", 1, "w2")
-      t.fails("bad_arguments", "take", nil)
-    end,
-
-    ["a job that is not confirmed in time goes to the next"] = function(t)
-      t.call("push", "mail")
-      t.call("take", "w1")
-      t.advance(29999)
-      t.equal(t.call("take", "w2"), nil)
+      local job = take(t)
+      for _ = 1, 3 do
+        t.advance(29999)
+        t.equal(take(t), nil)
+        t.call("heartbeat", job.id, job.token)
+      end
       t.restore()
+      t.advance(30000)
+      t.fails("not_yours", "heartbeat", job.id, job.token)
+      t.equal(take(t), nil)
+      t.advance(1000)
+      local again = take(t)
+      t.equal(again.attempt, 2)
+      t.check(again.token > job.token)
+      t.fails("not_yours", "done", job.id, job.token)
+    end,
+
+    ["an outage takes no job from a live worker"] = function(t)
+      t.call("push", "live")
+      t.call("push", "gone")
+      local live = take(t)
+      take(t)
+      t.outage(60000)
+      t.advance(29999)
+      t.equal(take(t), nil)
+      t.call("heartbeat", live.id, live.token)
       t.advance(1)
-      t.equal(t.call("take", "w2"), { number = 1, payload = "mail" })
-      t.fails("not_yours", "done", 1, "w1")
-      t.call("done", 1, "w2")
+      t.equal(take(t), nil)
+      t.advance(1000)
+      t.equal(take(t).payload, "gone")
+      t.call("done", live.id, live.token)
+    end,
+
+    ["a long error is cut between letters"] = function(t)
+      t.call("push", "poison")
+      for _ = 1, 5 do
+        local job = take(t)
+        t.call("failed", job.id, job.token, "x" .. ("é"):rep(600))
+        t.advance(60000)
+      end
+      t.equal(t.query("dead").rows[1][2].error, "x" .. ("é"):rep(499))
+    end,
+
+    ["a job that keeps failing pauses longer each time, and is then dead"] = function(t)
+      t.call("push", "poison")
+      for attempt = 1, 5 do
+        local job = take(t)
+        t.equal(job.attempt, attempt)
+        t.call("failed", job.id, job.token, "no luck")
+        t.advance(1000 * 2 ^ (attempt - 1) - 1)
+        t.equal(take(t), nil)
+        t.advance(1)
+      end
+      t.equal(take(t), nil)
+      t.equal(t.query("dead").rows, { { 1, { payload = "poison", priority = 0, attempts = 5, error = "no luck" } } })
+      t.call("revive", 1)
+      t.equal(take(t).attempt, 1)
+      t.fails("not_dead", "bury", 1)
     end,
   },
 
-  workload = function(random)
-    local worker = "w" .. random(3)
+  workload = function(random, _, recent)
+    local job = recent.take and #recent.take > 0 and random(recent.take).result or { id = 1, token = 1 }
     return random {
-      { "push", random(1000) }, { "take", worker }, { "take", worker }, { "done", random(50), worker },
+      { "push", random(1000), random(3) }, { "take", random(60000) }, { "take" },
+      { "heartbeat", job.id, job.token }, { "done", job.id, job.token }, { "failed", job.id, job.token, "why" },
+      { random { "revive", "bury" }, job.id },
     }
   end,
 }

@@ -67,6 +67,17 @@ cp ../../cli/internal/lab/fleet/follow.py "$work/callers"
 	NODE_PATH=/usr/share/nodejs eslint --format unix lint/callers
 )
 
+echo "examples/queue"
+mkdir "$work/queue"
+cp ../../examples/queue/worker.* "$work/queue"
+(
+	cd "$work"
+	flake8 queue
+	PYTHONPATH=site mypy --strict --python-version 3.8 queue/worker.py
+	tsc --strict --skipDefaultLibCheck --target es2020 --module node16 --outDir lint/queue queue/worker.mts
+	NODE_PATH=/usr/share/nodejs eslint --format unix --ext .mjs lint/queue
+)
+
 echo "examples/shop, and the load of make soak"
 mkdir "$work/shop"
 cp ../../examples/shop/*.* ../../cli/internal/lab/soak/load/* "$work/shop"

@@ -35,6 +35,10 @@ func followGuide(t *testing.T, page string) {
 	}
 	page = strings.NewReplacer(
 		"--script examples", "--script "+examples,
+		"timeout 5 python3 examples/queue/worker.py http://127.0.0.1:8101", // until two jobs are done
+		"python3 "+examples+"/queue/worker.py http://127.0.0.1:8101 & "+
+			"SECONDS=0; until ((SECONDS > 60)) || tidelock query counts | grep -q 'leased\":0.*ing\":0'; "+
+			"do sleep 0.1; done; kill $!",
 		// follow replaces the address. redis-cli has no time limit of its own.
 		"$ redis-cli", fmt.Sprint("$ timeout ", Patience.Seconds(), " redis-cli -h 127.0.0.1"),
 		"curl ", "curl -H 'Raft-Timeout: 60s' ", // a busy machine may need more than the default
