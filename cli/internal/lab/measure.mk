@@ -35,6 +35,9 @@ $(DIR)/node-pg/usr/share/nodejs/pg:
 workers: ## Python processes with one caller each beside PostgreSQL, also with a delay; needs postgresql, python3-psycopg2: FLAGS=
 	go run ./cli/internal/lab/clients workers $(OURS) -docs '$(PAGE)' -laps 5 -lap 700ms -warm-up 700ms $(FLAGS)
 
+features: ## streams, waiting, locks, Redis commands, a queue and idling, each beside a peer; needs Redis, and what clients needs: FLAGS=
+	go run ./cli/internal/lab/clients features $(OURS) -docs '$(PAGE)' -lap 1s $(FLAGS)
+
 endurance: ## Python and JavaScript through nginx, while leaders of 512 MiB are killed: CALLS=3000000 LIMIT=1h
 	go run ./cli/internal/lab/clients endurance -program '$(CURDIR)/tidelock' -dir '$(DIR)' \
 		-calls $(or $(CALLS),3000000) -limit $(or $(LIMIT),1h)

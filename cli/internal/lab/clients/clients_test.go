@@ -46,7 +46,8 @@ func TestPageHasTheSections(t *testing.T) {
 		err = os.WriteFile(path, page, 0o600)
 	}
 	if err == nil {
-		err = errors.Join(tableSection.Replace(path, ""), workersSection.Replace(path, ""))
+		err = errors.Join(tableSection.Replace(path, ""), workersSection.Replace(path, ""),
+			featuresSection.Replace(path, ""))
 	}
 	if err != nil {
 		t.Error(err)

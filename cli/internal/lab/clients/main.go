@@ -3,10 +3,11 @@
 //
 //	clients table       calls a second from one process, beside PostgreSQL
 //	clients workers     the same from processes with one caller each, also with a network's delay
+//	clients features    what single features cost, beside Redis, PostgreSQL or a floor
 //	clients endurance   millions of calls through nginx, while leaders are killed
 //
-// The programs that make the calls are in callers. table.go, teams.go and endurance.go describe the
-// methods.
+// The programs that make the calls are in callers. table.go, teams.go, features.go and endurance.go
+// describe the methods.
 package main
 
 import (
@@ -34,10 +35,12 @@ type options struct {
 	lap, warmUp time.Duration
 
 	calls int
+	only  string
 }
 
 var commands = map[string]func(context.Context, options) error{
 	"table": measureTable, "workers": measureWorkers, "endurance": endure,
+	"features": measureFeatures,
 }
 
 func main() {
@@ -49,7 +52,7 @@ func main() {
 
 func run(args []string) (err error) {
 	if len(args) == 0 || commands[args[0]] == nil {
-		return errors.New("the first argument must be table, workers or endurance")
+		return errors.New("the first argument must be table, workers, features or endurance")
 	}
 	o, err := parse(args[1:])
 	if err != nil {
@@ -81,6 +84,7 @@ func parse(args []string) (o options, err error) {
 	f.DurationVar(&o.lap, "lap", 2*time.Second, "tables: the measured time of a lap")
 	f.DurationVar(&o.warmUp, "warm-up", 2*time.Second, "tables: the time of a side before its laps")
 	f.IntVar(&o.calls, "calls", 3_000_000, "endurance: the calls of all clients together")
+	f.StringVar(&o.only, "only", "", "features: a regular expression for the rows")
 	_ = f.Parse(args) // exits after an error
 	if f.NArg() > 0 || o.laps < 1 || o.lap <= 0 || o.calls < minCalls {
 		return o, fmt.Errorf("want only flags, positive -laps and -lap, and at least %d -calls", minCalls)

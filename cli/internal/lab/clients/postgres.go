@@ -45,6 +45,7 @@ type postgres struct {
 	password      string
 	url           string // of the primary, for drivers and standbys
 	servers       []server
+	allowsPlain   bool // also connections without TLS
 }
 
 // start starts the servers with the certificates of a directory. If r is not nil, drivers and
@@ -123,7 +124,11 @@ func (pg *postgres) makeDir(ctx context.Context, certs string) error {
 	if _, err := output(exec.CommandContext(ctx, "cp", "-Rp", certs, pg.dir)); err != nil {
 		return err
 	}
-	err := errors.Join(os.WriteFile(filepath.Join(pg.dir, "hba.conf"), []byte(admission), 0o600),
+	rules := admission
+	if pg.allowsPlain {
+		rules = strings.ReplaceAll(rules, "hostssl", "host")
+	}
+	err := errors.Join(os.WriteFile(filepath.Join(pg.dir, "hba.conf"), []byte(rules), 0o600),
 		os.WriteFile(filepath.Join(pg.dir, "password"), []byte(pg.password), 0o600),
 		os.Chmod(pg.dir, 0o711), os.Chmod(filepath.Join(pg.dir, "ca.pem"), 0o644)) // for the callers
 	if err != nil || os.Geteuid() != 0 {

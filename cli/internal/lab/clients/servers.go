@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -21,8 +22,10 @@ import (
 const nodes = 3
 
 // startNodes starts a cluster in the plain set-up: fixed ids, no TLS and no access control. Each
-// node has some MiB of memory.
-func startNodes(ctx context.Context, o options, p project, mib int) (*testcluster.Cluster, error) {
+// node has some MiB of memory. Without flags, they run the script of the project.
+func startNodes(
+	ctx context.Context, o options, p project, mib int, flags ...string,
+) (*testcluster.Cluster, error) {
 	places, err := testcluster.Ports(o.dir, nodes)
 	if err != nil {
 		return nil, err
@@ -31,11 +34,14 @@ func startNodes(ctx context.Context, o options, p project, mib int) (*testcluste
 	if err != nil {
 		return nil, err
 	}
+	if flags == nil {
+		flags = []string{"--script", p.script()}
+	}
 	limited := fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, mib<<10)
 	for range places {
 		err = errors.Join(err, c.Add("/bin/sh", func(place testcluster.Place) []string {
-			return append([]string{"-c", limited, o.program, "node", "--script", p.script()},
-				place.Flags("--peers", places)...)
+			return slices.Concat([]string{"-c", limited, o.program, "node"},
+				place.Flags("--peers", places), flags)
 		}).Start())
 	}
 	if err == nil {
