@@ -214,10 +214,14 @@ func (w *waiter) retry(ctx, idle context.Context) (core.Reply, bool, error) {
 	if isDue {
 		t, leave := w.streams.turnOf(w.marks)
 		defer leave()
+		isFirst := len(t.token) > 0
 		select {
 		case index := <-t.token:
 			pass := func() { t.token <- index }
-			if isDue, err = w.isDue(idle, index); isDue && w.onlyPolls {
+			if !isFirst || index > w.known {
+				isDue, err = w.isDue(idle, index)
+			}
+			if isDue && w.onlyPolls {
 				time.AfterFunc(turnTime, pass)
 				return core.Reply{}, false, nil
 			}
