@@ -77,9 +77,7 @@ func guidesIn(t *testing.T, folders ...string) []string {
 var testedElsewhere = map[string]string{
 	"start/concepts.md":     "it defines terms",
 	"clients/go.md":         "TestGoPageShowsCodeThatRuns of package examples",
-	"operate/install.md":    "cli/packaging/test.sh and clone_test.sh",
-	"operate/docker.md":     "examples/docker/test.sh",
-	"operate/kubernetes.md": "the tests of examples/kubernetes",
+	"operate/containers.md": "examples/docker/test.sh and the tests of examples/kubernetes",
 	jsonGuide:               "json_guide_test.go",
 }
 
