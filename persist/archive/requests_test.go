@@ -7,7 +7,15 @@ import (
 )
 
 // TestRequestsOfAMonth counts the requests of three nodes in two hours, after the first backups
-// have been pruned. docs/operate/scheduled-backups.md has its figures.
+// have been pruned. With -v, it prints these figures for one machine, every=1h and 30 days, of
+// which docs/operate/backups.md quotes the uploads:
+//
+//	log  writes                uploads  listings  downloads
+//	off  any                     1,400    27,000      3,000
+//	on   none                    2,200    32,000      3,000
+//	on   one a minute           45,000   170,000      3,000
+//	on   one a second or more  520,000   300,000      3,000
+//	1m   one a second or more  105,000   120,000      3,000
 func TestRequestsOfAMonth(t *testing.T) {
 	const hours, month = 2, 30 * 24
 	for _, v := range []struct {

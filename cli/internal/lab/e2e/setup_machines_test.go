@@ -10,7 +10,7 @@ import (
 )
 
 // The jobs of docs/operate/machines.md, tenants.md, capacity.md, explore.md, undo.md, backups.md,
-// scheduled-backups.md and erasing-data.md.
+// and erasing-data.md.
 
 // onShop begins a line of raft-client for the machine shop.
 const onShop = "RAFT_ON_MACHINE=shop raft-client"

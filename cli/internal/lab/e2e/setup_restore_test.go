@@ -6,7 +6,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
-// The jobs of the section Restore of docs/operate/backups.md, and of point-in-time-recovery.md.
+// The jobs of the section Restore of docs/operate/backups.md, and of undo.md.
 
 // restoreLine begins a restore on a host, without the login that its other commands have.
 const restoreLine = "RAFT_TOKEN= tidelock restore --config " + configFile
