@@ -44,6 +44,20 @@
 // Frozen packages must not change: replicas that apply a log of that version must get the results
 // that other replicas got, errors and exceeded limits included.
 //
+// # Adding a reserved call
+//
+// A reserved call, such as @events, belongs to the Lua machine and not to the script.
+//
+//  1. Declare the name as a constant, in value/reserved if other packages send it, and otherwise in
+//     internal/requests. A query is a method of views.View.
+//  2. Add its row to reservedCalls. Old logs may hold any name as an unknown command. So the rule
+//     that enables a command must be false in all released languages, and the row must have
+//     noSubject.
+//  3. If the call runs functions of the script, add it to wrappers in internal/calls, and to
+//     TestWrappedFunctionHasOneName in plugins/monitor.
+//  4. Add a sample to samplesFor in reserved_golden_test.go, and run
+//     TestReservedCallsKeepTheirAnswers with -rewrite. The golden file must only gain lines.
+//
 // # In a program of your own
 //
 // A machine runs without a cluster as well:

@@ -11,4 +11,23 @@
 // It is not safe for concurrent use. Package core/node carries out the effects.
 //
 // Start with Engine.Step, then read Effects for the rules that engine and node follow.
+//
+// # Departures from the Raft paper
+//
+// An idle group gets no ticks until its next heartbeat or election timeout is due, or an event
+// arrives. It then first gets all ticks that it has missed (ticks.go). So the replica sees the same
+// sequence of ticks and events as if each tick had come in time. No tick comes early, and none is
+// counted against a later promise of a lease.
+//
+// Below core.ServedLevel, a leader takes no commands, and raises the level without its silent
+// members (served.go). A member that lacks the level then gets no entries. At level 1, a voter that
+// is silent or behind gets no disk until it has caught up. The raise changes no voter, and only
+// takes votes away, so each new quorum is also an old one. A node that has met a member without the
+// level does not lead. To find one, a follower asks all members for a pre-vote in term 1, which
+// changes neither term nor vote.
+//
+// A replica that is braked for lack of memory campaigns whenever it knows no leader, and applies
+// its entries after all if no voter takes over (brake.go). A leader that runs short of disk space
+// keeps leading until its successor has the log. A replica whose replay after a restart differs
+// from its earlier run neither leads nor votes (replay.go).
 package engine

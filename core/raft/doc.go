@@ -39,6 +39,39 @@
 //  9. A peer counts towards a quorum if it is a voter, outgoing ones included, and, in a placed
 //     membership, the disk it answers with is the one that has its place.
 //
+// # Smaller departures from the paper
+//
+// A round of reads may begin while earlier ones are unanswered, and a reply confirms its round and
+// all earlier ones. That is safe because each read keeps the number and the commit index of the
+// first round that began after it. Only replies to that round or a later one count for the read,
+// and all of them were sent after the read began. See the transcript OverlappingRounds.
+//
+// In a group without disk ids, a voter that starts with an empty log may have lost its disk. It
+// votes only for candidates with empty logs, until it has all committed entries. That only
+// withholds votes, but does not make a lost disk safe: emptylog.go lists the cases that remain. A
+// group lacks disk ids only at feature level 1, or if Config.Disk is zero.
+//
+// A leader reports a disk that rejects an entry which it has acknowledged in this term
+// (oldercopy.go). A follower whose committed entries are not in the leader's log takes no entries
+// and confirms no reads, and its acknowledgements do not count (differs.go). Neither can happen
+// while synced writes stay, so these rules do not affect a correct group. They detect a disk that
+// was set back, though not always. Such a disk can lose committed entries.
+//
+// # Progress
+//
+// Each term without a leader doubles the election timeout. The first retry is not delayed, and a
+// leader ends the back-off. Until its first commit, a leader also waits longer for a quorum. A
+// voter that a leader has asked to take over waits longest for its votes.
+//
+// TestRandomClustersKeepThePromises and TestProgressWhileFaultsStay cut off a minority in one or
+// both directions, keep voters from leading or applying, and slow down syncs to as much as three
+// election timeouts, and round trips to two. These faults stay. If a quorum can reach each other
+// and one of its voters may lead, a new entry must commit within 400 election timeouts, plus a
+// round trip and two syncs for each entry that a voter may lack. The tests use priorities up to 2;
+// each step of priority adds an election timeout to every attempt.
+//
+// # Reading the code
+//
 // Comments cite the Raft paper (Ongaro and Ousterhout, 2014) as "Raft §5.2" and Ongaro's thesis as
 // "thesis §9.6". Start with raft.go for the entry points, then read election.go, replicate.go and
 // follow.go for the protocol, and log.go for the log in memory. The scripts in testdata are

@@ -19,4 +19,30 @@
 //
 // The package changes no process-wide settings. A program that mostly runs a node also calls
 // core/garbage.Tend, as tidelock node does.
+//
+// # Inside a node
+//
+// The state of a node belongs to its parts, the packages in internal. The main ones are:
+//
+//	server ─┬─> guard, relay
+//	        ├─> dispatch ─┬─> replicas ─┬─> records
+//	        ├─> machines ─┘             ├─> cluster
+//	        └─> peers ──────────────────┘
+//
+// Each part takes its own small Config, which this package fills in. A call upward or sideways is
+// a function in that Config. A request passes the layers that service.go lists. With --discover, the
+// part discovery gives the node its id and peers.
+//
+// The machines of a node share log files, syncs, connections and limits. Each looks like a separate
+// cluster (core.Host.OnMachine), so APIs, sessions, streams and backups need no code for several.
+//
+// # Where to add
+//
+//   - State of a node is a field in the part that owns it.
+//   - A kind of request is a core.RequestKind with a row in core/kinds.go. Handle it in
+//     core/engine/requests.go or, like log, backup and directory requests, in this package. If
+//     clients send it, add a wire.Op in transport/api/wire and a rule in guard.
+//   - A replicated feature is a constant such as LevelDirectory in core/level.go. The leader checks
+//     it in Replica.Admit or guard.Admit.
+//   - The routes of an API are registered in transport/api/rules.go.
 package server

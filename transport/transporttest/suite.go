@@ -1,11 +1,3 @@
-// Package transporttest is the conformance suite for implementations of core.Transport. The test of
-// a registered transport is one call, which runs the same checks as "tidelock plugins verify":
-//
-//	transporttest.Plugin("name", nil).Run(t)
-//
-// Each Check has the rule of core/transport.go that it enforces, and prints it when it fails.
-// A Suite with an Open of your own leaves out OptionChecks, those of TLS, identities and
-// silent networks.
 package transporttest
 
 import (

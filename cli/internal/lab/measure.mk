@@ -11,6 +11,9 @@ OURS := -program '$(CURDIR)/tidelock' -dir '$(DIR)'
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make measure WHAT=%-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
+# These tables are not in the manual.
+table tarantool workers recovery: PAGE := $(CURDIR)/cli/internal/lab/README.md
+
 packages: ## the benchmarks of the Go packages: IN=./... FLAGS=
 	go test -vet=off -run '^$$' -bench . -benchmem $(FLAGS) $(or $(IN),./...)
 

@@ -1,10 +1,3 @@
-// Package diagnose (not meant for users) requests the status of all nodes of a cluster, compares
-// the answers, and returns findings: a cause, the evidence, and commands that help. It changes
-// nothing. The commands status, cluster status and cluster why print its results, and the APIs
-// serve them.
-//
-// Ask and Search return the answers of the nodes, NewView combines them, and View.Findings applies
-// the rules, which rules.go lists. Each rule declares its causes; see causes.go.
 package diagnose
 
 import (

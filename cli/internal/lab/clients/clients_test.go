@@ -2,13 +2,14 @@ package main
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/lab/testcluster"
 )
 
 var sample = result{
@@ -39,18 +40,22 @@ func TestRowOfWorkersHasTheDelayOfEachSide(t *testing.T) {
 	}
 }
 
-func TestPageHasTheSections(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/reference/performance.md")
-	path := filepath.Join(t.TempDir(), "page")
-	if err == nil {
-		err = os.WriteFile(path, page, 0o600)
-	}
-	if err == nil {
-		err = errors.Join(tableSection.Replace(path, ""), workersSection.Replace(path, ""),
-			featuresSection.Replace(path, ""))
-	}
-	if err != nil {
-		t.Error(err)
+func TestPagesHaveTheSections(t *testing.T) {
+	const manual = "../../../../docs/reference/performance.md"
+	for section, name := range map[testcluster.Section]string{
+		tableSection: manual, featuresSection: manual, workersSection: "../README.md",
+	} {
+		page, err := os.ReadFile(name)
+		path := filepath.Join(t.TempDir(), "page")
+		if err == nil {
+			err = os.WriteFile(path, page, 0o600)
+		}
+		if err == nil {
+			err = section.Replace(path, "")
+		}
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
 

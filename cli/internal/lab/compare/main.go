@@ -1,5 +1,5 @@
 // Compare measures Tidelock and other Raft systems under the same load on the same machine, and
-// writes the results to docs/reference/performance.md.
+// writes the results to docs/reference/performance.md or cli/internal/lab/README.md.
 //
 //	compare run        rates and latencies of all systems: about twenty minutes
 //	compare table      logic, sessions, HTTP and Redis beside their baselines: ten minutes

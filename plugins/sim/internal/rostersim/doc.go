@@ -6,5 +6,5 @@
 // Half of the seeds shorten the day after which a silent learner is removed; see leave.go. The
 // rules are in check.go and rest.go. Real discovery runs in cli/internal/lab/whole.
 //
-// Read next: run.go, agent.go, and docs/contribute/testing.md.
+// Read next: run.go, agent.go, and cli/internal/lab/README.md.
 package rostersim
