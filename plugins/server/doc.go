@@ -30,8 +30,8 @@
 //	        └─> peers ──────────────────┘
 //
 // Each part takes its own small Config, which this package fills in. A call upward or sideways is
-// a function in that Config. A request passes the layers that service.go lists. With --discover, the
-// part discovery gives the node its id and peers.
+// a function in that Config. A request passes the layers that service.go lists. With --discover,
+// the part discovery gives the node its id and peers.
 //
 // The machines of a node share log files, syncs, connections and limits. Each looks like a separate
 // cluster (core.Host.OnMachine), so APIs, sessions, streams and backups need no code for several.
