@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,15 +20,25 @@ var rewrite = flag.Bool("rewrite", false, "write docs/reference/functions.md")
 const (
 	page = "../../docs/reference/functions.md"
 	head = "# Functions\n\n<!-- written by `go generate ./scripting/definitions` -->\n\n" +
-		"Scripts and tests can call these in addition to the " +
-		"[libraries of Lua 5.1](lua.md#the-language).\n" +
-		"The [Lua reference](lua.md) explains the concepts.\n\n" +
-		"- An entry has the form `name(parameter: type): result`. `?` marks what is optional.\n" +
-		"- *Load time only*: call it at the top of the script, not within a command or query.\n" +
-		"- *Commands only*: a query cannot call it.\n"
+		"Scripts can call these besides [Lua's own](lua.md#the-language) and the " +
+		"[libraries](libraries.md). `?` marks what is optional.\n" +
+		"*Load time only* means outside of commands and queries. " +
+		"`tidelock new` writes `.tidelock/tidelock.lua`, which gives editors all types.\n"
 )
 
-var function = regexp.MustCompile(`(?m)^function ([\w.:]+)\(`)
+var (
+	function = regexp.MustCompile(`(?m)^function ([\w.:]+)\(`)
+	example  = regexp.MustCompile("(?s)\n\n```lua\n(.*?)```")
+	dashes   = regexp.MustCompile(`(?m)^-- ?`)
+	// structured matches a type whose fields a reader has to look up.
+	structured = regexp.MustCompile(`\{|Options|Request|Rows`)
+)
+
+// rare has the functions that the page only names, since few scripts need them.
+var rare = []string{
+	"m:remove_value", "m:expiring", "ctx.term", "ctx.client", "t.as", "t.restore", "t.step",
+	"sha1", "count_bits", "strict", "json.with_nulls", "table.unpack",
+}
 
 // tagged returns the rest of each line that begins with a tag.
 func tagged(block, tag string) (list []string) {
@@ -56,59 +67,52 @@ func cutType(text string) (kind, description string) {
 	return text, ""
 }
 
-// entry formats a function: its signature, its comment, and the descriptions of its parameters and
-// results.
+// entry formats a function: its parameters, its comment, and the descriptions of its parameters and
+// results. It leaves simple types to the editor.
 func entry(name, block string) string {
-	var parameters, results []string
+	var parameters []string
 	sentences := tagged(block, "---")
 	for _, p := range tagged(block, "---@param") {
 		parameter, rest, _ := strings.Cut(p, " ")
 		kind, description := cutType(rest)
-		parameters = append(parameters, parameter+": "+kind)
 		if description != "" {
 			sentences = append(sentences,
 				fmt.Sprintf("`%s` is %s.", strings.TrimSuffix(parameter, "?"), description))
 		}
+		if structured.MatchString(kind) {
+			parameter += ": " + kind
+		}
+		parameters = append(parameters, parameter)
 	}
 	for _, r := range tagged(block, "---@return") {
-		kind, description := cutType(r)
-		if description == "..." { // any number of results
-			kind = r
-		} else if description != "" {
+		if kind, description := cutType(r); description != "" && description != "..." {
 			sentences = append(sentences, "The result is "+description+".")
+		} else if strings.HasPrefix(kind, "{") {
+			sentences = append(sentences, "The result is `"+kind+"`.")
 		}
-		results = append(results, kind)
 	}
-	signature := fmt.Sprintf("%s(%s)", name, strings.Join(parameters, ", "))
-	if results != nil {
-		signature += ": " + strings.Join(results, ", ")
-	}
-	return fmt.Sprintf("\n`%s`\\\n%s\n", signature, strings.Join(sentences, " "))
+	return fmt.Sprintf("\n`%s(%s)`\\\n%s\n", name, strings.Join(parameters, ", "),
+		strings.Join(sentences, " "))
 }
 
 func TestEntryKeepsDescriptionsOutOfTypes(t *testing.T) {
 	got := entry("f", "--- Does it.\n---@param a? { b: integer } a table\n"+
 		"---@param c fun(): string\n---@return integer a count\n---@return any ...\n")
-	want := "\n`f(a?: { b: integer }, c: fun(): string): integer, any ...`\\\n" +
-		"Does it. `a` is a table. The result is a count.\n"
+	want := "\n`f(a?: { b: integer }, c)`\\\nDoes it. `a` is a table. The result is a count.\n"
 	if got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-// section formats a section of the definitions: the comment below its title, its functions, and
-// then its types.
+// section formats a section of the definitions: the comment below its title without the example,
+// its functions, and then the fields of its classes.
 func section(text string) string {
 	comment, text, _ := strings.Cut(text, "\n\n")
-	comment = regexp.MustCompile(`(?m)^-- ?`).ReplaceAllString(comment, "")
+	comment = example.ReplaceAllString(dashes.ReplaceAllString(comment, ""), "")
 	functions, types := "", ""
 	for block := range strings.SplitSeq(text, "\n\n") {
-		if name := function.FindStringSubmatch(block); name != nil {
+		if name := function.FindStringSubmatch(block); name != nil && !slices.Contains(rare, name[1]) {
 			functions += entry(name[1], block)
-		}
-		for _, alias := range tagged(block, "---@alias") {
-			types += "\n`" + strings.Replace(alias, " ", "` is `", 1) +
-				strings.Join(append([]string{"`."}, tagged(block, "---")...), " ") + "\n"
 		}
 		for i, field := range tagged(block, "---@field") {
 			if i == 0 {
@@ -122,29 +126,20 @@ func section(text string) string {
 	return "\n## " + comment + "\n" + functions + types
 }
 
-// foldedSection is section for functions that are known from elsewhere. It only names them.
-func foldedSection(text string) string {
-	comment, _, _ := strings.Cut(text, "\n\n")
-	var names []string
-	for _, found := range function.FindAllStringSubmatch(text, -1) {
-		names = append(names, "`"+found[1]+"`")
-	}
-	return section(comment) + "\n" + strings.Join(names, ", ") + ".\n\n" +
-		"`.tidelock/tidelock.lua`, which `tidelock new` writes, describes each.\n"
-}
-
 func TestReferenceIsGenerated(t *testing.T) {
 	want := head
 	for _, text := range strings.Split(Lua(), "\n-- # ")[1:] {
 		switch title, _, _ := strings.Cut(text, "\n"); {
-		case strings.HasPrefix(title, "Library "): // libraries.md describes those
+		case strings.HasPrefix(title, "Librar"): // libraries.md describes those
 		case title == "The script": // lua.md describes its fields
-		case title == "Formats of Redis" || title == "Bits":
-			want += foldedSection(text)
+		case title == "Formats of Redis" || title == "Bits": // they are known from Redis
 		default:
 			want += section(text)
 		}
 	}
+	want += "\n## Other functions\n\n`bit`, `cjson`, `cmsgpack` and `struct` work as in the scripts " +
+		"of Redis. `.tidelock/tidelock.lua` describes them, and also\n`" +
+		strings.Join(rare, "`, `") + "`.\n"
 	want = strings.NewReplacer("](docs/reference/", "](", "](docs/", "](../").Replace(want)
 	if *rewrite {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
@@ -153,6 +148,17 @@ func TestReferenceIsGenerated(t *testing.T) {
 	}
 	if got, err := os.ReadFile(page); string(got) != want {
 		t.Errorf("%s is outdated (error %v); run go generate ./scripting/definitions", page, err)
+	}
+}
+
+func TestExamplesRun(t *testing.T) {
+	examples := example.FindAllStringSubmatch(dashes.ReplaceAllString(Lua(), ""), -1)
+	if len(examples) == 0 {
+		t.Fatal("tidelock.lua has no example")
+	}
+	for _, found := range examples {
+		declarations, command, _ := strings.Cut(found[1], "-- In a command:\n")
+		runCommand(t, declarations, command, `t.call("f")`)
 	}
 }
 
@@ -234,7 +240,13 @@ func TestBuiltInLibrariesComplete(t *testing.T) {
 // run runs the statements machine while a script loads, and the statements test in a test of it.
 func run(t *testing.T, machine, test string) {
 	t.Helper()
-	machine += `return { name = "m", version = 1, commands = { f = function() end } }`
+	runCommand(t, machine, "", test)
+}
+
+// runCommand is run for a script whose command f has the statements command.
+func runCommand(t *testing.T, machine, command, test string) {
+	t.Helper()
+	machine += `return { name = "m", version = 1, commands = { f = function() ` + command + ` end } }`
 	test = "return { tests = { all = function(t) " + test + " end } }"
 	f, err := luatest.New(scripting.Source{Name: "m.lua", Text: []byte(machine)},
 		scripting.Source{Name: "m_test.lua", Text: []byte(test)})

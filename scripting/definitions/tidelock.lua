@@ -29,8 +29,8 @@
 
 -- # State
 --
--- A script declares its [collections](docs/reference/lua.md#state) while it loads. Below, `v` is a value of a type `V`, and
--- `random` is a source of [random values](docs/reference/lua.md#random-values).
+-- A script declares its [collections](docs/reference/lua.md#state) while it loads. `v` is from `state.value`, and
+-- `random` from `state.random`.
 --
 -- ```lua
 -- local users = state.map("users", { indexes = { email = { "email", unique = true } } })
@@ -88,15 +88,14 @@ function state.value(name, initial, options) end
 ---@return fun(scope?:integer):integer
 function state.scopes(n) end
 
---- Leaves a map or a value out of the size of the machine, up to 64 MiB for all of them, and
---- returns it. It is for records that the script bounds by itself, such as a cache. Load time only.
+--- Leaves a map or value out of the machine's size, up to 64 MiB for all of them, and returns it.
+--- Use it for data that the script bounds itself, such as a cache. Load time only.
 ---@param collection any
 ---@return any
 function state.uncounted(collection) end
 
---- Calls `f` and returns its results. What `f` adds to the state passes at the size limit, up to
---- twice the limit plus 64 MiB. It is for the records of a command that consumes, such as the lease
---- on a job.
+--- Calls `f` and returns its results. Its writes may exceed the machine's size limit, up to
+--- twice the limit plus 64 MiB. Use it in a command that must write in order to free space.
 ---@param f function
 ---@param ... any
 ---@return any ...
@@ -145,8 +144,7 @@ function v:next_token() end
 
 -- # Maps
 --
--- `m` is a map from `state.map`. `V` is the type of its rows, such as `Order` after
--- `---@type tidelock.Map<Order>`. [Data](docs/scripts/data.md) shows how to use its options.
+-- `m` is from `state.map`. [Data](docs/scripts/data.md) has examples.
 --
 -- ```lua
 -- local scores = state.map("scores", { order = "value" })
@@ -343,8 +341,7 @@ function library(name, version) end
 
 -- # Services
 --
--- `s` is a service for [outgoing requests](docs/scripts/services.md). The answer to a request arrives
--- as a later command.
+-- `s` is a service for [outgoing requests](docs/scripts/services.md).
 
 --- Declares a service from the nodes' configuration. Load time only.
 ---@param name string
@@ -393,10 +390,10 @@ function s:request(request, command, ...) end
 
 -- # Commands
 --
--- These are global functions. See [failures](docs/reference/lua.md#failures), [events](docs/reference/lua.md#events) and
+-- See [failures](docs/reference/lua.md#failures), [events](docs/reference/lua.md#events) and
 -- [waiting](docs/reference/lua.md#waiting).
 
---- Logs its arguments. It calls no metamethod and changes no result.
+--- Logs its arguments, even if the call then fails. It calls no metamethod and changes no result.
 ---@param ... any
 function print(...) end
 
@@ -446,7 +443,7 @@ function strict(f) end
 
 -- # The current call
 --
--- `ctx` describes the call that is running. In a command, every replica gets the same values.
+-- In a command, every replica gets the same values.
 --
 -- ```lua
 -- local notes = state.map("notes")
@@ -540,7 +537,7 @@ function timer.cancel(id) end
 
 -- # Formats
 --
--- These functions convert values to [JSON and MessagePack](docs/reference/lua.md#json-and-messagepack), and back.
+-- See [JSON and MessagePack](docs/reference/lua.md#json-and-messagepack).
 
 ---@class tidelock.json
 ---@field null any stands for null in an array, and for a field that is null in a copy by `json.keep_nulls`

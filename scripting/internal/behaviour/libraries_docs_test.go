@@ -10,7 +10,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/libraries"
 )
 
-// TestExamplesOfLibrariesRun loads each example as a script, which runs its assertions.
+// TestExamplesOfLibrariesRun loads each example as a script, which runs its assertions. The
+// page must have an example of each library, and describe each function.
 func TestExamplesOfLibrariesRun(t *testing.T) {
 	manual, err := os.ReadFile("../../../docs/reference/libraries.md")
 	if err != nil {
@@ -31,11 +32,13 @@ func TestExamplesOfLibrariesRun(t *testing.T) {
 	}
 	for _, id := range libraries.List() {
 		l, _ := libraries.Builtin(id.Name, id.Version)
+		if !strings.Contains(all, `library("`+id.Name+`"`) {
+			t.Errorf("the manual lacks an example of %s", id.Name)
+		}
 		for name := range l.Functions {
-			name = id.Name + "." + name
-			called := regexp.MustCompile(regexp.QuoteMeta(name) + ` ?[({]`).MatchString(all)
-			if !called || !strings.Contains(string(manual), "| `"+name+"(") {
-				t.Errorf("the manual lacks an example or a description of %s", name)
+			row := regexp.MustCompile(`(?m)^\|[^|]*\b` + id.Name + `\.` + name + `\(`)
+			if !row.Match(manual) {
+				t.Errorf("the manual lacks a description of %s.%s", id.Name, name)
 			}
 		}
 	}
