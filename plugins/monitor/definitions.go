@@ -27,14 +27,17 @@ type definition struct {
 
 //go:generate go test . -run TestManualListsAllMetrics -rewrite
 
-// definitions are all metrics, and the source of the tables in docs/reference/metrics.md.
+// definitions are all metrics, and the source of the lists in docs/reference/metrics.md.
 var definitions = []definition{
 	{"build_info", gauge, "version go_version", "Always 1."},
 	{"requests_total", counter, "kind",
-		"Requests received, including those repeated while there is no leader."},
+		"Requests received, including those repeated while there is no leader. " +
+			"The kind is command, query or other."},
 	{"request_duration_seconds", histogram, "kind",
 		"Time from a decoded request to its reply, sampled."},
-	{"sampled_requests_total", counter, "kind outcome", "Outcomes of the sampled requests."},
+	{"sampled_requests_total", counter, "kind outcome",
+		"Outcomes of the sampled requests: ok, failed (in the machine), denied, busy, " +
+			"not_leader, unknown or error."},
 	{"client_connections", gauge, "", "Open client connections, on the port with the most."},
 	{"client_connections_limit", gauge, "", "Connection limit of a port."},
 	{"route_connections", gauge, "", "Open connections of the port for routes."},
@@ -60,14 +63,18 @@ var definitions = []definition{
 	{"peer_lag_entries", gauge, "peer",
 		"Entries that the peer has not acknowledged; on the leader only."},
 
-	{"write_stage_duration_seconds", histogram, "stage", "Duration of each stage of a write."},
+	{"write_stage_duration_seconds", histogram, "stage",
+		"Duration of each stage of a write to any machine. In order: queue (until the leader " +
+			"appends it; of the machine default only), disk_wait, disk (until it is synced), " +
+			"commit (until a majority has it), apply_wait, apply."},
 	{"last_index", gauge, "", "Index of the newest entry of the log."},
 	{"commit_index", gauge, "", "Index of the newest committed entry."},
 	{"applied_index", gauge, "", "Index of the newest applied entry."},
 	{"log_entries", gauge, "", "Entries in the log."},
 	{"applied_entries_total", counter, "", "Entries applied."},
 
-	{"queue_length", gauge, "queue", "Elements in a queue."},
+	{"queue_length", gauge, "queue",
+		"Elements in a queue: requests, messages, forwards, uncommitted, unapplied, reads or queries."},
 	{"queue_length_limit", gauge, "queue", "Limit of the elements in a queue."},
 	{"queue_bytes", gauge, "queue", "Bytes in a queue."},
 	{"queue_limit_bytes", gauge, "queue", "Limit of the bytes in a queue."},
@@ -75,7 +82,7 @@ var definitions = []definition{
 
 	{"disk_state", gauge, "state", "1 for the state of the disk: ok, hung or full."},
 	{"disk_writes_total", counter, "", "Synced writes to the log."},
-	{"disk_written_entries_total", counter, "", "Entries in those writes."},
+	{"disk_written_entries_total", counter, "", "Entries in the synced writes to the log."},
 	{"disk_pending_seconds", gauge, "", "Age of the write in progress."},
 	{"disk_free_bytes", gauge, "", "Free space in the file system of the data; Linux only."},
 	{"disk_size_bytes", gauge, "", "Size of the file system of the data; Linux only."},
@@ -104,7 +111,7 @@ var definitions = []definition{
 	{"sessions_limit", gauge, "", "Session limit; beyond it, sessions are evicted."},
 	{"idempotency_keys", gauge, "", "Remembered idempotency keys, of the machine with the most."},
 	{"idempotency_keys_limit", gauge, "", "Limit beyond which new idempotency keys are refused."},
-	{"kept_bytes", gauge, "table", "Size of the `keys` or `sessions` of all machines."},
+	{"kept_bytes", gauge, "table", "Size of the idempotency keys or the sessions of all machines."},
 
 	{"script_commands_total", counter, "command", "Calls of a Lua command."},
 	{"script_command_failures_total", counter, "command",
@@ -120,7 +127,7 @@ var definitions = []definition{
 		"Calls that the script refused, as with fail; not script errors."},
 	{"function_crashes_total", counter, "machine function kind",
 		"Script errors: calls that ended with the code error or limit."},
-	{"function_steps_total", counter, "machine function kind", "Steps of these calls."},
+	{"function_steps_total", counter, "machine function kind", "Steps of the calls of a function."},
 	{"function_duration_seconds", histogram, "machine function kind",
 		"Time of a call in the machine, from a sample."},
 	{"function_crashing", gauge, "machine function kind",
@@ -129,7 +136,7 @@ var definitions = []definition{
 	{"schedule_runs_given_up", gauge, "machine",
 		"Failed runs beyond the limit of held runs, until their reports are dropped."},
 	{"schedule_times_skipped", gauge, "machine",
-		"Other times of schedules that have not run, until their reports are dropped."},
+		"Skipped times of schedules, until their reports are dropped."},
 	{"script_steps_limit", gauge, "", "Steps that a call may take."},
 	{"script_memory_limit_bytes", gauge, "", "Memory that a call may allocate."},
 
@@ -138,7 +145,8 @@ var definitions = []definition{
 	{"certificate_valid", gauge, "file use",
 		"1 if the file can be used now, for peers or clients."},
 	{"issuer_keys", gauge, "issuer", "Keys with which this node checks the tokens of end users."},
-	{"issuer_failing_seconds", gauge, "issuer", "How long fetching them has been failing; else 0."},
+	{"issuer_failing_seconds", gauge, "issuer",
+		"How long fetching the keys of the issuer has been failing; else 0."},
 	{"backup_last_success_timestamp_seconds", gauge, "",
 		"Time of the newest verified backup; 0 if there is none."},
 	{"backup_interval_seconds", gauge, "", "Time between scheduled backups."},

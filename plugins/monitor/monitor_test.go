@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"flag"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -60,7 +59,7 @@ func getRoutes(t *testing.T, n *server.Node, paths ...string) {
 	}
 }
 
-var rewrite = flag.Bool("rewrite", false, "write the tables of docs/reference/metrics.md")
+var rewrite = flag.Bool("rewrite", false, "write the lists of docs/reference/metrics.md")
 
 // TestManualListsAllMetrics compares the end of the page with definitions.
 func TestManualListsAllMetrics(t *testing.T) {
@@ -73,7 +72,7 @@ func TestManualListsAllMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	want, _, _ := strings.Cut(string(page), mark)
-	want += mark + metricTables()
+	want += mark + metricLists()
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -94,33 +93,34 @@ var sections = map[string]string{
 	"machines":                             "Named machines",
 }
 
-// metricTables formats the definitions. A metric of named machines that only repeats one of the
-// default machine has no row, but is listed at the end.
-func metricTables() (text string) {
-	var repeated string
+// metricLists formats the names of the definitions, three in a line.
+func metricLists() (text string) {
+	listed := 0 // in this section
 	for _, d := range definitions {
-		if heading, ok := sections[d.name]; ok {
-			text += "\n## " + heading + "\n\n| metric | meaning |\n|---|---|\n"
+		switch heading, begins := sections[d.name]; {
+		case begins:
+			text, listed = text+"\n\n## "+heading+"\n\n", 0
+		case listed%3 == 0:
+			text += ",\n"
+		default:
+			text += ", "
 		}
-		name, help := d.name, d.help
-		if d.labels != "" {
-			name += "{" + strings.ReplaceAll(d.labels, " ", ",") + "}"
-		}
-		if d.kind == histogram {
-			help += " A histogram."
-		}
-		short, isOfMachine := strings.CutPrefix(d.name, "machine_")
-		if isOfMachine && defined(short).kind == d.kind {
-			repeated += "- `" + name + "`\n"
-		} else {
-			text += fmt.Sprintf("| `%s` | %s |\n", name, help)
-		}
+		text += "`" + d.name + "`"
+		listed++
 	}
-	return text + "\nThese metrics have the same meaning as their names without `machine_`:\n\n" +
-		repeated
+	return text[1:] + "\n"
 }
 
-// The manual relies on this rule, and has no column for the type.
+// The manual lists only names, and leaves the rest to /metrics.
+func TestEveryMetricHasHelp(t *testing.T) {
+	for _, d := range definitions {
+		if !strings.HasSuffix(d.help, ".") {
+			t.Errorf("%s has the help %q, want a sentence", d.name, d.help)
+		}
+	}
+}
+
+// Prometheus has this convention.
 func TestOnlyCountersEndInTotal(t *testing.T) {
 	for _, d := range definitions {
 		if strings.HasSuffix(d.name, "_total") != (d.kind == counter) {

@@ -9,10 +9,12 @@ type cause struct {
 	name  string // Finding.Cause
 	scope scope  // default ofNodes
 
-	// These make its row in docs/reference/findings.md.
+	// meaning defines the cause for readers of this package. Users read Finding.Text.
+	meaning string
+
+	// These make its entry in docs/reference/findings.md.
 	severity string // Error, Warning or errorOrWarning
 	subject  subject
-	meaning  string // sentences in Markdown
 	page     string // the guide that helps
 
 	// mergeKey is equal for the findings of different machines that are reported as one. It applies

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the tables of docs/reference/findings.md")
+var rewrite = flag.Bool("rewrite", false, "write the lists of docs/reference/findings.md")
 
 // subjects are the sections of the page, in order.
 var subjects = []subject{
@@ -23,7 +23,8 @@ var subjects = []subject{
 // The test of links in core/internal/tidy checks that the pages and their headings exist.
 func TestEveryCauseHasASubjectAndAGuide(t *testing.T) {
 	for name, c := range causeTable {
-		if c.severity == "" || c.meaning == "" || !slices.Contains(subjects, c.subject) {
+		hasSeverity := slices.Contains([]string{Error, errorOrWarning, Warning}, c.severity)
+		if !hasSeverity || c.meaning == "" || !slices.Contains(subjects, c.subject) {
 			t.Errorf("the cause %s needs a severity, a meaning and a listed subject", name)
 		}
 		if !strings.HasPrefix(c.page, "docs/") {
@@ -45,13 +46,8 @@ func TestManualListsAllCauses(t *testing.T) {
 	want, _, _ := strings.Cut(string(page), mark)
 	want += mark
 	for _, s := range subjects {
-		want += fmt.Sprintf("\n## %s\n\n| cause | severity | meaning |\n|---|---|---|\n", s)
-		for _, name := range slices.Sorted(maps.Keys(causeTable)) {
-			if c := causeTable[name]; c.subject == s {
-				want += fmt.Sprintf("| [`%s`](../%s) | %s | %s |\n",
-					name, strings.TrimPrefix(c.page, "docs/"), c.severity, c.meaning)
-			}
-		}
+		want += fmt.Sprintf("\n## %s\n\n", s) + causeList(s, Error) +
+			causeList(s, errorOrWarning) + causeList(s, Warning)
 	}
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
@@ -60,6 +56,20 @@ func TestManualListsAllCauses(t *testing.T) {
 	} else if string(page) != want {
 		t.Errorf("%s is out of date; run go generate ./transport/api/diagnose", path)
 	}
+}
+
+// causeList returns an item of a list with links to the guides of some causes, or "" for none.
+func causeList(s subject, severity string) string {
+	var links []string
+	for _, name := range slices.Sorted(maps.Keys(causeTable)) {
+		if c := causeTable[name]; c.subject == s && c.severity == severity {
+			links = append(links, fmt.Sprintf("[`%s`](../%s)", name, strings.TrimPrefix(c.page, "docs/")))
+		}
+	}
+	if links == nil {
+		return ""
+	}
+	return fmt.Sprintf("- **%s:**\n  %s\n", severity, strings.Join(links, ",\n  "))
 }
 
 // TestRulesGiveTheDeclaredSeverity reads the calls in which a rule names a severity and a cause.

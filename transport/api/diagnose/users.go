@@ -12,8 +12,8 @@ import (
 var causeTokenEnds = declareCause(cause{
 	name: "token_ends", severity: Warning, subject: subjectAccess,
 	page: "docs/operate/access.md#credentials",
-	meaning: "A user's last token is in the last quarter of its lifetime and expires within 14 " +
-		"days, or has just expired.",
+	meaning: "A user's last token is in the last quarter of its lifetime and expires " +
+		"within 14 days, or has just expired.",
 })
 
 // endingTokens detects tokens that expire soon.

@@ -35,13 +35,11 @@ func New(s program.Streams) *cli.Command {
 		Name: "check", Usage: "check a script for errors", ArgsUsage: "SCRIPT",
 		Description: "Prints the errors and warnings of a script and of the files that it requires,\n" +
 			"one file:line: message per line. The exit code is 65 if a node would refuse the script,\n" +
-			"and 0 if there are only warnings, or 1 with --strict. A note names lines that version 13\n" +
-			"of the language has given another meaning, and does not fail the check. The comment\n" +
+			"and 0 if there are only warnings, or 1 with --strict. A note never fails it. The comment\n" +
 			"-- tidelock: ignore NAME, with the name in brackets, exempts that line or the next, and\n" +
 			"-- tidelock: ignore-file exempts a whole file. The last lines have the ids of migrations.\n\n" +
 			"  tidelock check bank.lua\n" +
 			"  tidelock check bank.lua --strict\n" +
-			"  tidelock check bank.lua --language 5\n" +
 			"  tidelock check bank.lua --output json",
 		Flags: []cli.Flag{scriptfile.LanguageFlag(), program.OutputFlag(), &cli.BoolFlag{
 			Name: "strict", DisableDefaultText: true,

@@ -64,6 +64,12 @@ const (
 		"or of the node named by --target.\n\n"
 )
 
+// aboutEnd is the part of the help of replay that says where it ends.
+const aboutEnd = "" +
+	"It ends at the last entry that a stopped node knows to be committed; --to-end and\n" +
+	"--unverified include the later ones. Unless --to names the end, --query and --eval\n" +
+	"refuse if those entries change the answer, and --save refuses if there are any.\n"
+
 // New returns the group.
 func New(env connect.Env) *cli.Command {
 	machine := []cli.Flag{
@@ -105,9 +111,10 @@ func New(env connect.Env) *cli.Command {
 				ArgsUsage: "SOURCE [ARGUMENT...]",
 				Description: "Restores the state after an entry, from the newest earlier snapshot and\n" +
 					"the entries after it. Prints the collections of the state and its digest, or the\n" +
-					"result of a query or of --eval.\n" + aboutReplayed +
+					"result of a query or of --eval.\n" + aboutEnd + aboutReplayed +
 					"  tidelock log replay data/node1\n" +
-					"  tidelock log replay data/node1 --to 120 --query get x",
+					"  tidelock log replay data/node1 --to 120 --query get x\n" +
+					"  tidelock log replay data/node2 --on-machine shop --to 21 --save shop.snap",
 				Flags:  slices.Concat(machine, []cli.Flag{connect.MachineFlag(), to}, replayFlags()),
 				Action: action(env, 1, connect.Any, replay),
 			},

@@ -48,7 +48,9 @@ func (o Options) Command(name string) *cli.Command {
 			"  tidelock node --id 4 --join 1,2,3    (after tidelock cluster add 4 ADDRESS)\n" +
 			"  tidelock node --id 1 --config config.ini    (with the nodes and flags of the file)\n\n" +
 			"--peers and --join are only used while the data directory is empty. After that, the\n" +
-			"membership comes from the log.",
+			"membership comes from the log. On loopback or with --auto-init, keep them in a service all\n" +
+			"the same, or a node that has lost its directory starts a cluster of its own. In a new\n" +
+			"cluster, --id and --peers must name the same members on every node.",
 		Flags: Flags(), Subcommands: []*cli.Command{o.initCommand(), o.configCommand()},
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {

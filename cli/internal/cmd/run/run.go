@@ -34,7 +34,8 @@ func New(s program.Streams) *cli.Command {
 		Name: "run", Usage: "run a script locally, without a cluster", ArgsUsage: "SCRIPT",
 		Description: "Reads calls from standard input, one per line, and prints the result, the\n" +
 			"cost and the digest of the state. The clock starts at 0, and each line takes a\n" +
-			"millisecond. The same input always gives the same output.\n\n" +
+			"millisecond. The same input always gives the same output. The exit code is 1 if\n" +
+			"the invariant fails or a line is invalid.\n\n" +
 			"  put x 1                      a command or query, as in tidelock dev\n" +
 			"  [\"put\",\"x\",\"1\"]              a command in JSON\n" +
 			"  {\"query\":[\"get\",\"x\"]}        a query in JSON\n" +

@@ -60,8 +60,8 @@ func pushCommand(env connect.Env) *cli.Command {
 			"new script and each on the real state, and exits with 1 if any would end differently.\n" +
 			"SOURCE may then be the data directory of a stopped node, or the URL of scheduled backups.\n\n" +
 			"With a pattern, it plans on all machines that match, and pushes in growing waves until\n" +
-			"one fails, or has more failed calls that are no fail of the script. It skips machines\n" +
-			"that run FILE, so it can be repeated.\n\n" +
+			"a machine refuses, or more of its calls fail than before. Calls that the script ends with\n" +
+			"fail do not count. It skips machines that run FILE, so it can be repeated.\n\n" +
 			"  tidelock script push kv\n" +
 			"  tidelock script push shop.lua\n" +
 			"  tidelock script push shop.lua --on-machine 'tenant-*' --strict\n" +
@@ -74,7 +74,7 @@ func pushCommand(env connect.Env) *cli.Command {
 			Usage: "refuse a script for which tidelock check has a warning",
 		}, &cli.StringFlag{
 			Name: "assume", Category: "checks",
-			Usage: "state that the data has had the migrations of FILE up to `NAME`; empties the history",
+			Usage: "state that the data has had the migrations of FILE up to `NAME`; prevents rollback",
 		}, replayFlag(), source.FromFlag()}, rolloutFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("replay") {

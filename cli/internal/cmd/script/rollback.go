@@ -28,7 +28,7 @@ func rollbackCommand(env connect.Env) *cli.Command {
 			"version, or if it would break the invariant.\n\n" +
 			"A machine that was created with the running version gets the earlier one from its\n" +
 			"template, or from a machine that the pattern matches.\n\n" +
-			"With a pattern, --to or --to-language is required. It plans on all machines, and\n" +
+			"With a pattern, --to is required. It plans on all machines, and\n" +
 			"changes none if one refuses. Machines that are not above that version stay as they\n" +
 			"are. Templates go back last, and only if no other machine has failed.\n\n" +
 			"  tidelock script rollback --plan\n" +
@@ -39,7 +39,7 @@ func rollbackCommand(env connect.Env) *cli.Command {
 			Name: "to", DefaultText: "the previous one",
 			Usage: "go back to this `VERSION`, or the next lower one; can be repeated safely",
 		}, &cli.IntFlag{
-			Name: "to-language", DefaultText: "any",
+			Name: "to-language", DefaultText: "any", Hidden: true, // script upgrade describes it
 			Usage: "like --to, for the `VERSION` of the language; undoes script upgrade",
 		}, &cli.StringSliceFlag{
 			Name:  "discard",

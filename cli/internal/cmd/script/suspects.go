@@ -20,7 +20,7 @@ const suspectsPage = 1000
 
 func suspectsCommand(env connect.Env) *cli.Command {
 	return &cli.Command{
-		Name: "suspects", Usage: "list rows that may have lost keys in an older language",
+		Name: "suspects", Usage: "list rows that may have lost keys before an upgrade",
 		Description: "If a list has as many holes as it has other keys, language version 6 drops\n" +
 			"those keys and stores null in the holes. This command reads all rows and prints those\n" +
 			"that have null in a list. A script can also store such a null on purpose. A row that\n" +

@@ -17,6 +17,10 @@ func upgradeCommand(env connect.Env) *cli.Command {
 			"installed. This command pushes the same text in the newest version, and is refused where\n" +
 			"that push would be. The data does not change, and script rollback returns to the previous\n" +
 			"version. A script push switches to the newest version, too.\n\n" +
+			"To undo the upgrade with a pattern, give script rollback --to-language VERSION in place\n" +
+			"of --to. To try a script in the version that script show prints, give --language VERSION\n" +
+			"to check, test, run, profile, sim, types or dev. The notes of check name the lines to\n" +
+			"which version 13 has given another meaning.\n\n" +
 			"  tidelock script upgrade --plan\n" +
 			"  tidelock script upgrade --on-machine 'tenant-*'   # in steps, like script push\n" +
 			"  tidelock script upgrade",

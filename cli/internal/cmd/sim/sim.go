@@ -66,8 +66,7 @@ func New(s program.Streams) *cli.Command {
 			"No call of the workload, no timer and no answer may end in a script error, and some\n" +
 			"command must succeed. At the end, the remaining timers fire. With --from, each seed also\n" +
 			"tests a push from that version, and its rollback. Functions that never ran are listed.\n" +
-			"Without SCRIPT or --language, the seed determines the language. The exit code is 1 if a\n" +
-			"check fails, and 65 if the script cannot be run.\n\n" +
+			"The exit code is 1 if a check fails, and 65 if the script cannot be run.\n\n" +
 			"  tidelock sim --minutes 10\n" +
 			"  tidelock sim bank.lua --seeds 1000 --faults network,power-cut\n" +
 			"  tidelock sim bank.lua --seed 7 --seeds 1",

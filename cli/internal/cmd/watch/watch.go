@@ -40,7 +40,8 @@ func New(env connect.Env) *cli.Command {
 		Description: "Prints the events of one topic, or of all, as lines of JSON until it is\n" +
 			"interrupted. It prints events in order and exactly once, even if nodes fail. Nodes\n" +
 			"keep only the newest events. If some were dropped before they were printed, it prints\n" +
-			"the indexes of their entries: {\"lost\":{\"from\":12,\"to\":90}}.\n\n" +
+			"the indexes of their entries: {\"lost\":{\"from\":12,\"to\":90}}. --from does not detect\n" +
+			"that the cluster was restored between two runs.\n\n" +
 			"With --keys it prints the changes, put or del, of keys with a prefix. Nodes keep the\n" +
 			"newest changes from the time when keys were first watched. Older changes are printed as\n" +
 			"lost, too. The key-value machine emits no events, so it needs --keys.\n\n" +

@@ -10,9 +10,10 @@ import (
 )
 
 // LanguageFlag is the flag of commands that run a script without a cluster; see Language.
+// It is hidden, because only an upgraded cluster has an older language: script upgrade names it.
 func LanguageFlag() cli.Flag {
 	return &cli.IntFlag{
-		Name: "language", Value: scripting.NewestLanguage,
+		Name: "language", Value: scripting.NewestLanguage, Hidden: true,
 		Usage: fmt.Sprintf("`VERSION` of the language, %d to %d; script show prints that of a cluster",
 			scripting.OldestLanguage, scripting.NewestLanguage),
 	}

@@ -59,13 +59,13 @@ var notAdvised = map[string]string{
 		"replica_not_ready",
 }
 
-// documentedCauses returns the causes in the generated tables of findings in the manual.
+// documentedCauses returns the causes in the generated lists of findings in the manual.
 func documentedCauses(t *testing.T) (causes []string) {
 	page, err := os.ReadFile("../../../../docs/reference/findings.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, row := range regexp.MustCompile("(?m)^\\| \\[`(\\w+)`\\]").FindAllSubmatch(page, -1) {
+	for _, row := range regexp.MustCompile("(?m)^  \\[`(\\w+)`\\]").FindAllSubmatch(page, -1) {
 		causes = append(causes, string(row[1]))
 	}
 	return causes

@@ -2,7 +2,6 @@ package faults
 
 import (
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -43,17 +42,16 @@ var notDrawn = map[string][]string{
 	},
 }
 
-// TestEveryCommandIsDrawnOrExcused reads the tables of the manual, which are generated from the
-// commands.
+// TestEveryCommandIsDrawnOrExcused reads the list that go generate ./cli writes.
 func TestEveryCommandIsDrawnOrExcused(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/reference/cli.md")
+	list, err := os.ReadFile("../../../testdata/commands.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	drawn, excused := slices.Clone(alsoDrawn), []string(nil)
 	for _, p := range commands() {
 		for _, s := range p.Strikes {
-			// The tables list cluster recover under its other name.
+			// The list has cluster recover under its other name.
 			drawn = append(drawn, strings.Replace(s.Name, "cluster recover", "recover", 1))
 		}
 	}
@@ -62,10 +60,8 @@ func TestEveryCommandIsDrawnOrExcused(t *testing.T) {
 	}
 	begins := func(line, words string) bool { return strings.HasPrefix(line+" ", words+" ") }
 	unused := slices.Concat(drawn, excused)
-	tables := regexp.MustCompile(`(?s)<!-- (?:client|tidelock): go generate.*?: end -->`)
-	row := regexp.MustCompile("(?m)^\\| `([a-z][a-z-]*(?: [a-z][a-z-]*)*)")
-	for _, found := range row.FindAllSubmatch(slices.Concat(tables.FindAll(page, -1)...), -1) {
-		command := string(found[1])
+	for line := range strings.Lines(string(list)) {
+		command := strings.TrimSpace(line)
 		covers := func(name string) bool { // an excuse also covers the commands below it
 			return slices.Contains(drawn, name) && begins(name, command) ||
 				slices.Contains(excused, name) && begins(command, name)
