@@ -1,5 +1,5 @@
 # The image of Tidelock: one static binary under its three names, and root certificates. It needs no registry.
-# docs/operate/docker.md describes it. Keep it compatible with the classic builder.
+# docs/operate/containers.md describes it. Keep it compatible with the classic builder.
 #
 #   make build && docker build -t tidelock .    on Linux
 #   make docker                                 on any system

@@ -1,4 +1,4 @@
-# Three or five nodes with TLS, which find each other by the name db. See docs/operate/docker.md.
+# Three or five nodes with TLS, which find each other by the name db. See docs/operate/containers.md.
 #
 #   export COMPOSE_FILE=examples/docker/discover.yml COMPOSE_PROJECT_NAME=db
 #   docker compose up -d

@@ -14,7 +14,7 @@ import (
 // guides returns the pages of the manual that have steps for Kubernetes, by name.
 func guides(t *testing.T) map[string]string {
 	pages := map[string]string{}
-	for _, name := range []string{"kubernetes.md", "upgrade.md"} {
+	for _, name := range []string{"containers.md", "../CHANGELOG.md"} {
 		text, err := os.ReadFile("../../docs/operate/" + name)
 		must(t, err)
 		pages[name] = string(text)
@@ -58,7 +58,7 @@ func TestCertificatesOfTheGuidesHaveAllNames(t *testing.T) {
 	command := regexp.MustCompile(`certs node --shared --hosts '(.*tidelock-peers.*)'`)
 	for page, text := range guides(t) {
 		lines := command.FindAllStringSubmatch(text, -1)
-		if len(lines) == 0 && page == "kubernetes.md" {
+		if len(lines) == 0 && page == "containers.md" {
 			t.Errorf("%s creates no certificate", page)
 		}
 		for _, line := range lines {

@@ -115,7 +115,7 @@ const (
 	all     = "all"
 )
 
-// want is the rule of docs/operate/hosts.md.
+// want is the rule of docs/operate/deploy.md#ports.
 func (s setting) want() string {
 	isExposed := s.listen == exposedPort && !s.isLoose
 	switch {

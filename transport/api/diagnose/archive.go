@@ -12,7 +12,7 @@ import (
 
 var causeArchiveLags = declareCause(cause{
 	name: "archive_lags", severity: Warning, subject: subjectBackups,
-	page:  "docs/operate/scheduled-backups.md#archive-the-log",
+	page:  "docs/operate/backups.md#archive-the-log",
 	scope: ofMachine, mergeKey: byNodes,
 	meaning: "The archived log is further behind than `--backup` allows.",
 })

@@ -10,7 +10,7 @@ import (
 
 var causeBackupFails = declareCause(cause{
 	name: "backup_fails", severity: Warning, subject: subjectBackups,
-	page:  "docs/operate/scheduled-backups.md#what-can-go-wrong",
+	page:  "docs/operate/backups.md#schedule-backups",
 	scope: ofMachine, mergeKey: byNodes,
 	meaning: "Scheduled backups fail.",
 })
@@ -102,7 +102,7 @@ func mergeBackups(own, others []Finding) []Finding {
 
 var causeBackupShared = declareCause(cause{
 	name: "backup_url_shared", severity: Warning, subject: subjectBackups,
-	page: "docs/operate/scheduled-backups.md#after-a-restore-or-a-recovery",
+	page: "docs/operate/backups.md#one-url-one-cluster",
 	meaning: "Another cluster has saved to the `--backup` URL, so a restore would refuse to choose " +
 		"between the two.",
 })
@@ -128,7 +128,7 @@ func sharedBackups(v *View) []Finding {
 
 var causeBackupMissing = declareCause(cause{
 	name: "backup_missing", severity: Warning, subject: subjectBackups,
-	page:    "docs/operate/scheduled-backups.md#schedule-backups",
+	page:    "docs/operate/backups.md#schedule-backups",
 	scope:   ofMachine,
 	meaning: "Some nodes have `--backup`, but no running replica of a machine has.",
 })

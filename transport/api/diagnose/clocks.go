@@ -31,7 +31,7 @@ func (v *View) clocks() (timed []*Replica, middle *Node) {
 
 var causeClockSkew = declareCause(cause{
 	name: "clock_skew", severity: Warning, subject: subjectNodes,
-	page:    "docs/operate/hosts.md",
+	page:    "docs/operate/deploy.md#choose-the-hosts",
 	meaning: "Clocks differ by 1 s.",
 })
 

@@ -220,7 +220,7 @@ func startNew() Step {
 
 var causeUnreplaced = declareCause(cause{
 	name: "unreplaced", severity: Warning, subject: subjectHealing,
-	page:    "docs/operate/nodes.md#spares",
+	page:    "docs/operate/nodes.md#healing",
 	meaning: "The leader cannot give the vote of a silent voter to a spare.",
 })
 

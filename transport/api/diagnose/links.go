@@ -302,12 +302,12 @@ func (v *View) explained(a, b *Replica) bool {
 var (
 	causePartition = declareCause(cause{
 		name: "partition", severity: Error, subject: subjectNetwork,
-		page:    "docs/operate/hosts.md#ports",
+		page:    "docs/operate/deploy.md#ports",
 		meaning: "No messages have passed between two nodes for 2 s.",
 	})
 	causeOneWay = declareCause(cause{
 		name: "one_way", severity: Error, subject: subjectNetwork,
-		page:    "docs/operate/hosts.md#ports",
+		page:    "docs/operate/deploy.md#ports",
 		meaning: "No messages have passed in one direction for 2 s.",
 	})
 )
@@ -415,7 +415,7 @@ func operand(host string) string {
 
 var causeUnresolvedName = declareCause(cause{
 	name: "unresolved_name", severity: Error, subject: subjectNetwork,
-	page:    "docs/operate/hosts.md#host-names",
+	page:    "docs/operate/deploy.md#host-names",
 	meaning: "A member's address does not resolve.",
 })
 

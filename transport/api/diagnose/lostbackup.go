@@ -9,7 +9,7 @@ import (
 
 var causeBackupLost = declareCause(cause{
 	name: "backup_lost", severity: Warning, subject: subjectBackups,
-	page:  "docs/operate/scheduled-backups.md#what-can-go-wrong",
+	page:  "docs/operate/backups.md#schedule-backups",
 	scope: ofMachine, mergeKey: func(*Finding) string { return "" },
 	meaning: "The `--backup` URL lacks a backup that it had, and that was not pruned.",
 })

@@ -282,7 +282,7 @@ func (v *View) explainRefusal(f *Finding, kind outcome, who string) {
 
 var causeNotAsked = declareCause(cause{
 	name: "not_asked", severity: Error, subject: subjectNodes,
-	page:    "docs/operate/hosts.md#ports",
+	page:    "docs/operate/deploy.md#ports",
 	meaning: "No leader answers, and the endpoints of some members are unknown.",
 })
 

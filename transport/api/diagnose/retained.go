@@ -8,7 +8,7 @@ import (
 
 var causeHistoryShort = declareCause(cause{
 	name: "history_short", severity: Warning, subject: subjectBackups,
-	page:  "docs/operate/point-in-time-recovery.md#how-far-back",
+	page:  "docs/operate/undo.md#how-far-back",
 	scope: ofMachine, mergeKey: byNodes,
 	meaning: "Less than `--history` can be undone.",
 })

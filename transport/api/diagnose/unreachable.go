@@ -64,7 +64,7 @@ func (v *View) restart(r *Replica) Step {
 
 var causeAPIUnreachable = declareCause(cause{
 	name: "api_unreachable", severity: errorOrWarning, subject: subjectNetwork,
-	page:    "docs/operate/hosts.md#ports",
+	page:    "docs/operate/deploy.md#ports",
 	meaning: "A node's client port does not answer.",
 })
 

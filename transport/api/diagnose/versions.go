@@ -24,7 +24,7 @@ const (
 
 var causeVersionsDiffer = declareCause(cause{
 	name: "script_versions_differ", severity: Warning, subject: subjectScripts,
-	page:  "docs/operate/machines.md#machines-of-one-script",
+	page:  "docs/operate/tenants.md#a-tenant-that-has-missed-a-version",
 	scope: ofMachine,
 	meaning: "Machines that share a script have run different versions or sources of it " +
 		"for 15 minutes.",

@@ -6,7 +6,7 @@
 // that a seed has drawn: setups, loads with their checkers, faults and commands. The parts are in
 // the packages setups, loads, faults and advice, and TestSeeds has their catalog.
 //
-// Read next: host.go, part.go, seed.go, site.go, and docs/contribute/testing.md.
+// Read next: host.go, part.go, seed.go, site.go, and cli/internal/lab/README.md.
 package whole
 
 import (
