@@ -21,7 +21,7 @@ import (
 	core "k8s.io/api/core/v1"
 )
 
-// optional has the files of the volumes that the user may create, as in docs/operate/containers.md#kubernetes.
+// optional has the files of the volumes that the user may create, as in docs/operate/containers.md.
 var optional = map[string]map[string]string{
 	"script": {"machine.lua": `return { name = "shop", version = 1,
 		commands = { put = function() end }, routes = {

@@ -1,4 +1,4 @@
-# The nodes. They wait until you run tidelock node init once; docs/operate/containers.md#kubernetes has the steps. The
+# The nodes. They wait until you run tidelock node init once; docs/operate/containers.md has the steps. The
 # cluster gives out the ids, so the pod tidelock-N need not be node N.
 # These manifests have not been run on a Kubernetes cluster.
 apiVersion: apps/v1

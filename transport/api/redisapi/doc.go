@@ -34,6 +34,8 @@ package redisapi
 //
 // These differences are too small for the manual:
 //
+//   - WAIT answers at once. CONFIG SET accepts save and the limits of encodings, without effect.
+//   - A connection whose first line is an inline command such as GET /a is taken for HTTP.
 //   - SPOP of 1000 or more takes members that are adjacent in the order of their hashes.
 //   - Trimming with ~ removes blocks of 100 entries or about 4 KiB, so lengths may differ.
 //   - Changes of consumer groups count for WATCH and tracking. Tracking ignores NOLOOP.

@@ -77,8 +77,7 @@ func New(env connect.Env) *cli.Command {
 			Usage:       "`PLUGIN` that the node replicates",
 			DefaultText: "that of the source"},
 	}
-	to := &cli.Uint64Flag{Name: "to", Usage: "last `INDEX`",
-		DefaultText: "the last one; for replay, the last one known to be committed"}
+	to := toFlag()
 	return &cli.Command{
 		Name: "log", Usage: "read the replicated log of a node",
 		Description: "Reads the replicated log of a running or stopped node, or the archived log.\n\n" +
@@ -137,6 +136,11 @@ func New(env connect.Env) *cli.Command {
 			newPurge(env),
 		},
 	}
+}
+
+func toFlag() cli.Flag {
+	return &cli.Uint64Flag{Name: "to", Usage: "last `INDEX`",
+		DefaultText: "the last one; for replay, the last one known to be committed"}
 }
 
 func replayFlags() []cli.Flag {
