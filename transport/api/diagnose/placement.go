@@ -162,7 +162,7 @@ func stuckDrops(v *View) []Finding {
 
 var causeUnknownReplica = declareCause(cause{
 	name: "unknown_replica", severity: Warning, subject: subjectMachines,
-	page:  "docs/operate/machines.md",
+	page:  "docs/operate/machines.md#what-can-go-wrong",
 	scope: ofMachine, isTransient: true,
 	meaning: "A node has a replica of a machine that the cluster does not list, as after a " +
 		"restore. The node keeps it.",
