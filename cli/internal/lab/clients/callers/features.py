@@ -53,7 +53,10 @@ async def postgres_queue(producers: int) -> Queue:
     await connections[-1].add_listener("jobs", lambda *_: pushed.release())
 
     def pusher(connection: Any) -> Push:
-        return lambda at: connection.execute(PUSH, at)
+        async def push(at: float) -> None:
+            await connection.execute(PUSH, at)
+
+        return push
 
     def worker(connection: Any) -> Work:
         async def work(report: Report) -> None:
@@ -93,7 +96,7 @@ async def run_queue(what: str, system: str, seconds: float) -> float:
             count += 1
         return count
 
-    total = sum(await asyncio.gather(*map(produce, pushes)))
+    total: int = sum(await asyncio.gather(*map(produce, pushes)))
     while len(delays) < total:
         await asyncio.sleep(0.002)
     took = time.monotonic() - began
