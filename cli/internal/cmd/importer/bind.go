@@ -95,7 +95,7 @@ func newBinder(machine core.Description, commands []string, columns columns) (*b
 	}
 	if b.usual == nil {
 		b.usual, b.noUsual = findCommand(machine, defaultCommand)
-		if !slices.ContainsFunc(columns.ignored, isExpires) {
+		if !slices.ContainsFunc(columns.ignored, func(s setting) bool { return isExpires(s.column) }) {
 			b.expiring, _ = findCommand(machine, expiringCommand) // earlier versions of kv have none
 		}
 	}

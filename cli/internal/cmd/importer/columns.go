@@ -38,12 +38,13 @@ type setting struct {
 
 // columns has the flags about fields. All of them name a field as the file does, in any case.
 type columns struct {
-	ignored        []string
-	renames, types []setting
+	ignored, renames, types []setting
 }
 
 func parseColumns(ignored, renames, types []string) (c columns, err error) {
-	c.ignored = ignored
+	for _, column := range ignored {
+		c.ignored = append(c.ignored, setting{flag: "ignore", column: column})
+	}
 	if c.renames, err = parseSettings("rename", "PARAMETER", renames); err != nil {
 		return c, err
 	}
@@ -108,8 +109,17 @@ func (c *columns) apply(f rowfile.Field, column string) field {
 	f.Name = cmp.Or(name, f.Name)
 	return field{
 		Field: f, column: column, as: lookUp(c.types, column), isRenamed: name != "",
-		isIgnored: slices.ContainsFunc(c.ignored, func(s string) bool { return isColumn(s, column) }),
+		isIgnored: c.ignores(column),
 	}
+}
+
+func (c *columns) ignores(column string) (isIgnored bool) {
+	for i := range c.ignored {
+		if isColumn(c.ignored[i].column, column) {
+			c.ignored[i].isUsed, isIgnored = true, true
+		}
+	}
+	return isIgnored
 }
 
 // changesFields reports whether any flag names a field.
@@ -117,9 +127,8 @@ func (c *columns) changesFields() bool { return len(c.ignored)+len(c.renames)+le
 
 // namesInner reports whether a flag names a field with innerPrefix.
 func (c *columns) namesInner(name string) bool {
-	isNamed := func(given string) bool { return strings.EqualFold(given, innerPrefix+name) }
-	isSet := func(s setting) bool { return isNamed(s.column) }
-	return slices.ContainsFunc(c.ignored, isNamed) || slices.ContainsFunc(c.renames, isSet) ||
+	isSet := func(s setting) bool { return strings.EqualFold(s.column, innerPrefix+name) }
+	return slices.ContainsFunc(c.ignored, isSet) || slices.ContainsFunc(c.renames, isSet) ||
 		slices.ContainsFunc(c.types, isSet)
 }
 
@@ -138,7 +147,7 @@ func (c *columns) checkUsed(header []string) error {
 	for _, name := range header {
 		c.apply(rowfile.Field{}, name)
 	}
-	for _, s := range slices.Concat(c.renames, c.types) {
+	for _, s := range slices.Concat(c.ignored, c.renames, c.types) {
 		if s.isUsed {
 			continue
 		}

@@ -103,6 +103,9 @@ func exportExample(t *testing.T, example, path string) (files []exampleFile) {
 	}
 	for _, c := range listed.([]any) {
 		name := c.(map[string]any)["name"].(string)
+		if example == "queue" && name == "dead" {
+			continue // it has the class of jobs, and gets rows only as time passes
+		}
 		scratch, err := os.Create(filepath.Join(t.TempDir(), "scratch"))
 		if err != nil {
 			t.Fatal(err)

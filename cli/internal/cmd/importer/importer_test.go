@@ -211,7 +211,7 @@ func TestExportImportExportGivesEqualFiles(t *testing.T) {
 	second.lostBackups = 1
 	second.exports("kv", awkward)
 	text, _ := os.ReadFile(path)
-	second.exports("kv", string(text), "--format", "csv")
+	second.exports("kv", strings.TrimPrefix(string(text), "\ufeff"), "--format", "csv")
 
 	first.fails(exit.Usage, "--force", "export", "kv", path)
 	first.fails(exit.Usage, "name the file .csv", "export", "kv", filepath.Join(dir, "kv.XLSX"))

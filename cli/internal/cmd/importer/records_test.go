@@ -178,6 +178,7 @@ func TestNumberIsNeverTextWithoutAWarning(t *testing.T) {
 	c.fails(exit.Failed, "want number", "import", "-", "--command=typed", "--type=zip=number")
 	for flag, want := range map[string]string{
 		"--type=zipp=text": `no field "zipp"; its columns are: id, zip`,
+		"--ignore=zipp":    `--ignore: the file has no field "zipp"`,
 		"--type=zip=date":  "must be number, text or json",
 		"--rename=zip":     "must be FIELD=PARAMETER",
 		"--encoding=koi8":  "must be utf-8, or windows-1250 to windows-1258",
