@@ -90,7 +90,8 @@ func (r *trial) fate() string {
 	r.t.Helper()
 	pid := r.pid()
 	if r.tool == "lock" {
-		r.cluster.Client(r.t, "lock", r.name, "--wait", Patience.String(), "true").Want(r.t, exit.OK, "")
+		r.cluster.Client(r.t, "lock", r.name, "--wait", Patience.String(), "--", "true").
+			Want(r.t, exit.OK, "")
 	}
 	switch {
 	case !r.runs(pid):
@@ -218,7 +219,7 @@ var terminalCases = []lockCase{
 			Eventually(r.t, "two renewals", func() bool { return renewals() >= before+2 })
 		}
 		code := r.run(map[string]string{
-			"flock": "flock -n -E 75 file true", "lock": "raft-client lock --wait 0s " + r.name + " true",
+			"flock": "flock -n -E 75 file true", "lock": "raft-client lock --wait 0s " + r.name + " -- true",
 		}[r.tool])
 		r.resume()
 		return code + ", " + r.then("secret\n")
@@ -386,7 +387,7 @@ func TestLockNamesTheProcessesThatItEnds(t *testing.T) {
 			r.named(pid, c.signal)
 		})
 	}
-	if o := cluster.Client(t, "lock", "quiet", "true"); o.Err != "" {
+	if o := cluster.Client(t, "lock", "quiet", "--", "true"); o.Err != "" {
 		t.Errorf("got %q for a command that leaves no process", o.Err)
 	}
 }

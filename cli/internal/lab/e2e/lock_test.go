@@ -63,11 +63,15 @@ func TestLockLeavesNoProcess(t *testing.T) {
 	p := c.locked(t, "1h", `sleep 999 & echo $RAFT_LOCK_NAME $RAFT_LOCK_TOKEN; exit 42`)
 	check(t, p, 42, "l 1\n")
 	check(t, c.locked(t, "1h", `kill -USR1 $$`), 128+exit.Code(syscall.SIGUSR1), "")
-	c.Client(t, "lock", "l", "no-such-program").Want(t, 127, "not found")
+	c.Client(t, "lock", "l", "--", "no-such-program").Want(t, 127, "not found")
+	const usage = "must be NAME -- COMMAND"
+	c.Client(t, "lock", "l", "echo", "--wait", "0s").Want(t, exit.Usage, usage)
+	c.Client(t, "lock", "--", "echo", "true").Want(t, exit.Usage, usage)
+	c.Client(t, "lock", "l", "echo", "--", "true").Want(t, exit.Usage, usage)
 
 	p = c.locked(t, "1h", `trap 'exit 9' TERM; sleep 999 & echo running; wait`)
 	p.WaitFor(t, "running")
-	c.Client(t, "lock", "l", "true", "--wait", "0s").Want(t, exit.NoLock, "l is held by")
+	c.Client(t, "lock", "l", "--wait", "0s", "--", "true").Want(t, exit.NoLock, "l is held by")
 	if code := p.Stop(t); code != 9 {
 		t.Errorf("got exit code %d after SIGTERM, want that of the trap", code)
 	}

@@ -69,16 +69,26 @@ func Read(
 	}
 	more, err := s.environment(lookup)
 	flags := 1 + len(s.path)
-	return typed, slices.Concat(typed[:flags], more, typed[flags:]), err
+	line = slices.Concat(typed[:flags], more, typed[flags:])
+	if before := s.divide(); before >= 0 && before < len(s.rest) { // so that typed can be run again
+		at := len(typed) - len(s.rest) - 1
+		typed = slices.Insert(slices.Delete(typed, at, at+1), at+before, "--")
+	}
+	return typed, line, err
 }
+
+// divide returns the number of arguments that the usage of the command has before a double hyphen,
+// or -1 if it has none.
+func (s *sorter) divide() int { return slices.Index(strings.Fields(s.command.ArgsUsage), "--") }
 
 // take sorts all words but the first.
 func (s *sorter) take(words []string) error {
 	for i := 1; i < len(words); i++ {
 		switch word := words[i]; {
 		case word == "--":
+			before := len(s.rest)
 			s.rest = append(s.rest, words[i+1:]...)
-			i = len(words)
+			return s.checkDivided(before)
 		case isFlag(word):
 			g := parse(word)
 			if !g.hasValue && s.takesValue(g.name) {
@@ -97,7 +107,19 @@ func (s *sorter) take(words []string) error {
 			}
 		}
 	}
-	return nil
+	return s.checkDivided(-1)
+}
+
+// checkDivided refuses arguments unless the double hyphen stands where the usage of the command has
+// one. Otherwise the flags of a program that it runs would pass for its own. before counts the
+// arguments before the double hyphen, and is -1 without one.
+func (s *sorter) checkDivided(before int) error {
+	want := s.divide()
+	isHelp := func(g given) bool { return slices.Contains(helpNames, g.name) }
+	if want < 0 || want == before || len(s.rest) <= want || slices.ContainsFunc(s.given, isHelp) {
+		return nil
+	}
+	return exit.Usagef("the arguments of %s must be %s", s.command.Name, s.command.ArgsUsage)
 }
 
 // isDashedFlag reports whether a word is a flag whose hyphens a word processor has made a dash. It
