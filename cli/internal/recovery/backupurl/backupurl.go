@@ -132,12 +132,13 @@ func parseLog(text string) (time.Duration, error) {
 	return lag, nil
 }
 
-// dirOf returns the bucket of file:///absolute, file:///C:/absolute or file://relative.
+// dirOf returns the bucket of file:///absolute or file:///C:/absolute.
 func dirOf(u *url.URL) (archive.Bucket, error) {
-	dir := u.Path
-	if u.Host != "localhost" {
-		dir = u.Host + dir
+	if u.Host != "" && u.Host != "localhost" {
+		return nil, errors.New("a directory needs three slashes and its absolute path, as in " +
+			"file:///mnt/backups")
 	}
+	dir := u.Path
 	if rest := strings.TrimPrefix(dir, "/"); filepath.VolumeName(rest) != "" {
 		dir = rest
 	}

@@ -2,7 +2,6 @@ package backupurl
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -13,14 +12,13 @@ func TestParse(t *testing.T) {
 		"AWS_ENDPOINT_URL": "http://127.0.0.1:1", // Parse does not connect
 	}
 	getenv := func(name string) string { return env[name] }
-	relative, _ := filepath.Abs("a/b")
 	for url, want := range map[string]string{
 		"s3://abc":                            "s3://abc 1h0m0s 30 []",
 		" S3://abc/d//e/?every=2d&keep=all\r": "s3://abc/d/e 48h0m0s 0 []",
 		"s3://abc/d/x.snap?region=north":      "s3://abc/d 1h0m0s 30 [x.snap]",
 		"file:///a b/c?every=15m&keep=3":      "file:///a b/c 15m0s 3 []",
 		"file://localhost/a":                  "file:///a 1h",
-		"file://a/b":                          "file://" + relative + " 1h",
+		"file://a/b":                          "a directory needs three slashes",
 
 		"/a":                      "the URL must be s3://",
 		"file://":                 "the URL must be s3://",
