@@ -63,7 +63,8 @@ func (e *OldFieldsError) Unwrap() error {
 	const move = "the work that it has done, and move only new work into the list:"
 	running, advice := e.Running, fmt.Sprintf("Version %d runs. Delete %s", e.Running, move)
 	if running == 0 {
-		running = max(e.version-1, 1)
+		// A push refuses a since above the running version. One below it would repeat that work.
+		running = max(e.version, 1)
 		advice = fmt.Sprintf("If version %d runs, delete %s", running, move)
 	}
 	next, first := max(e.version, running+1), fmt.Sprintf(`{ name = "start", since = %d },`, running)

@@ -13,10 +13,11 @@ import (
 
 const newForm = `testdata/unlisted.lua:3: migrate, convert ` +
 	`and rollback now belong to a migration
-  If version 7 runs, delete the work that it has done, and move only new work into the list:
+  If version 8 runs, delete the work that it has done, and move only new work into the list:
+    version = 9,
     migrations = {
-      { name = "start", since = 7 },
-      { name = "v8", migrate = function() … end, rollback = function() … end },
+      { name = "start", since = 8 },
+      { name = "v9", migrate = function() … end, rollback = function() … end },
     },
 `
 
