@@ -74,7 +74,8 @@ func (a *adminLogin) save(token string) error {
 	file, err := os.OpenFile(a.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		return exit.Usagef("no cluster was formed: %s exists, and may have the token of another "+
-			"cluster; move it away, or name a new file with --token-file", quote.Path(a.path))
+			"cluster. To get that cluster back, run tidelock restore; for an empty one, move the file "+
+			"away, or name a new one with --token-file", quote.Path(a.path))
 	}
 	if err == nil {
 		a.saved = savedToken{User: access.FirstAdmin, File: absolute(a.path)}
