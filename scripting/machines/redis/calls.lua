@@ -57,7 +57,6 @@ local function to_lua(r, resp)
   if r.ok then return { ok = r.ok } end
   if r.double then return resp == 2 and reply.score(r.double) or { double = r.double } end
   if r.integer then return tonumber(r.integer) end
-  if r.subscribers then return subscribers.count(r.subscribers) end
   if resp == 3 and (r.map or r.keyed or r.set) then
     for _, row in ipairs(r.map or r.keyed or {}) do t[row[1]] = to_lua(row[2], resp) end
     for _, member in ipairs(r.set or {}) do t[member] = true end
@@ -88,7 +87,12 @@ local function call(run, ...)
   if command.writes and run.read_only then
     fail("err", "Write commands are not allowed from read-only scripts.")
   end
-  return to_lua(command.f(unpack(args, 2)), run.resp)
+  local r = command.f(unpack(args, 2))
+  local channel = type(r) == "table" and r ~= json.null and r.subscribers
+  if not channel then return to_lua(r, run.resp) end
+  local counts = run.subscribers or {} -- they cannot change within a run
+  run.subscribers, counts[channel] = counts, counts[channel] or subscribers.count(channel)
+  return counts[channel]
 end
 
 local calls = { NOTHING = {} } -- it is read-only, as all that is made while the script loads
