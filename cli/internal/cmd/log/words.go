@@ -65,7 +65,7 @@ func timerWords(a arguments) string {
 	if a.text(0) == "skip" {
 		return "skip of the due times of the schedule " + a.text(1)
 	}
-	if a.text(2) != "" {
+	if a.at(2) != nil {
 		return a.text(0) + " of the timer " + a.text(1) + " and further ones"
 	}
 	return a.text(0) + " of the held timer " + a.text(1)
