@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -117,8 +118,9 @@ func (c *Cluster) Client(t *testing.T, words ...string) Outcome {
 // ClientWithInput is Client with text on standard input.
 func (c *Cluster) ClientWithInput(t *testing.T, input string, words ...string) Outcome {
 	t.Helper()
+	end := slices.Index(append(slices.Clip(words), "--"), "--") // of the flags
 	command := patient(exec.CommandContext(t.Context(), filepath.Join(c.programs.dir, "raft-client"),
-		append(words, "--endpoints", c.Endpoints())...))
+		slices.Concat(words[:end], []string{"--endpoints", c.Endpoints()}, words[end:])...))
 	var out, text bytes.Buffer
 	command.Stdin, command.Stdout, command.Stderr = strings.NewReader(input), &out, &text
 	var failed *exec.ExitError

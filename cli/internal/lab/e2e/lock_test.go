@@ -60,8 +60,8 @@ func TestLockedCommandsNeverOverlap(t *testing.T) {
 func TestLockLeavesNoProcess(t *testing.T) {
 	c := programs.Cluster(t, 1)
 	c.Leader(t)
-	p := c.locked(t, "1h", `sleep 999 & echo $RAFT_LOCK_NAME $RAFT_LOCK_TOKEN; exit 42`)
-	check(t, p, 42, "l 1\n")
+	p := c.locked(t, "1h", `sleep 999 & echo $RAFT_LOCK_NAME ${#RAFT_LOCK_TOKEN} digits; exit 42`)
+	check(t, p, 42, "l 16 digits\n")
 	check(t, c.locked(t, "1h", `kill -USR1 $$`), 128+exit.Code(syscall.SIGUSR1), "")
 	c.Client(t, "lock", "l", "--", "no-such-program").Want(t, 127, "not found")
 	const usage = "must be NAME -- COMMAND"
