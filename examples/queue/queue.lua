@@ -11,11 +11,22 @@
 ---@field token? integer while a worker has it
 ---@field error? string of its last attempt
 
+---@class Lease
+---@field token integer
+---@field ms integer
+
+---@class Attempt
+---@field id integer
+---@field token integer
+---@field attempt integer
+---@field payload any
+
 ---@type tidelock.Map<Job>
 local jobs = state.map("jobs", { indexes = { turn = { "turn" }, due = { "due" } } })
 ---@type tidelock.Map<Job>
 local dead = state.map("dead")
-local leases = state.map("leases", { leases = true }) -- from id to token; an outage ends none
+---@type tidelock.Map<Lease>
+local leases = state.map("leases", { leases = true }) -- by the id of the job; an outage ends none
 local last, tokens = state.value("last", 0), state.value("tokens")
 
 local LEASE_MS, ATTEMPTS, FIRST_PAUSE_MS = 30000, 5, 1000 -- each further pause is twice as long
@@ -58,6 +69,8 @@ local function check_due()
   return #rows > 0
 end
 
+---@param lease_ms integer
+---@return Attempt?, boolean?
 local function take(lease_ms)
   local has_changed = check_due()
   local id, job = jobs:first { by = "turn" }
@@ -94,7 +107,7 @@ return {
 
     --- Leases the next job. Without one, it waits if the client has asked to, and may return nil.
     ---@param lease_ms? integer default 30000
-    ---@return { id: integer, token: integer, attempt: integer, payload: any }?
+    ---@return Attempt?
     take = function(lease_ms)
       lease_ms = lease_ms or LEASE_MS
       if lease_ms < 1 or lease_ms > 86400000 then fail("bad_lease", "a lease lasts from 1 ms to a day") end
