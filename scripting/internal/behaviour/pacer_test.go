@@ -15,7 +15,8 @@ func TestGarbageOfRefusedCallsIsCollectedNearTheLimit(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		for range 4 {
-			l.wantNoTrace(encode(t, "setrange", "k", "1000000", "x"), noRoom.Error())
+			const script = `redis.call("set", "k", ("x"):rep(1000000))`
+			l.wantNoTrace(encode(t, "eval", script, "0"), noRoom.Error())
 		}
 		runtime.ReadMemStats(&after)
 		return after.NumForcedGC - before.NumForcedGC

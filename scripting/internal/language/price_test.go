@@ -83,8 +83,9 @@ type priced struct{ name, before, statement string }
 
 // since returns the version of the language that the entry needs, and its name without that.
 func (p priced) since() (version uint32, name string) {
-	if first, rest, _ := strings.Cut(p.name, ": "); first == "7" || first == "8" || first == "9" {
-		return uint32(first[0] - '0'), rest
+	if _, err := fmt.Sscanf(p.name, "%d: ", &version); err == nil {
+		_, name, _ = strings.Cut(p.name, ": ")
+		return version, name
 	}
 	return 6, p.name
 }
@@ -138,7 +139,7 @@ type trial struct {
 func newTrial(tb testing.TB, p priced, version uint32) *trial {
 	tb.Helper()
 	since, name := p.since()
-	source := strings.Join([]string{prelude, prelude7, prelude8, prelude9}[:since-5], "")
+	source := strings.Join([]string{prelude, prelude7, prelude8, prelude9}[:min(since, 9)-5], "")
 	source += "return function() " + p.before + ` return function(n, kept) local x
 		if kept then for i = 1, n do do ` + p.statement + ` end kept[i] = x end
 		else for i = 1, n do ` + p.statement + " end end end end"
@@ -253,7 +254,11 @@ func TestPricesNeverChange(t *testing.T) {
 	for _, p := range readPriced(t) {
 		line := p.name
 		t.Run(p.name, func(t *testing.T) {
-			for _, version := range audited {
+			versions := audited
+			if since, _ := p.since(); since > slices.Max(audited) {
+				versions = []uint32{since}
+			}
+			for _, version := range versions {
 				if !p.runsIn(version) {
 					continue
 				}
