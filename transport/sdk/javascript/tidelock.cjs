@@ -54,9 +54,6 @@ var MAX_TIMER_MS = 2 ** 31 - 1;
 var delayOf = (seconds) => Math.min(Math.ceil(1e3 * seconds), MAX_TIMER_MS);
 var afterCallbacks = globalThis.setImmediate?.bind(globalThis) ?? ((run) => void Promise.resolve().then(run));
 function randomId() {
-  const source = globalThis.crypto;
-  if (source?.randomUUID)
-    return source.randomUUID();
   const words = new Uint32Array(4);
   if (typeof crypto !== "undefined")
     return crypto.getRandomValues(words).join("-");

@@ -67,10 +67,8 @@ export const afterCallbacks: (run: () => void) => void =
   (globalThis as { setImmediate?: (run: () => void) => void }).setImmediate?.bind(globalThis) ??
   ((run) => void Promise.resolve().then(run));
 
-/** Returns at least 122 random bits as text. */
+/** Returns 128 random bits as text. */
 export function randomId(): string {
-  const source = (globalThis as { crypto?: Partial<Crypto> }).crypto;
-  if (source?.randomUUID) return source.randomUUID(); // pages without TLS lack it
   const words = new Uint32Array(4);
   if (typeof crypto !== "undefined") return crypto.getRandomValues(words).join("-");
   return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`; // Node 18

@@ -29,7 +29,7 @@ export declare const ageOf: ({ time, date }: Moment) => number;
 export declare const delayOf: (seconds: number) => number;
 /** Calls a function after the promise callbacks that are due, where a runtime can without delay. */
 export declare const afterCallbacks: (run: () => void) => void;
-/** Returns at least 122 random bits as text. */
+/** Returns 128 random bits as text. */
 export declare function randomId(): string;
 /** Reports whether an error says that an address has taken no connection. */
 export declare const isUnreached: (error: unknown) => boolean;
