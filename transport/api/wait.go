@@ -84,7 +84,8 @@ func (s *Streams) Await(ctx context.Context, command Waiting) (isDue bool, err e
 	}
 	defer end()
 	_, waits, isLimited, err := w.awaitWithin(ctx, until)
-	return (!waits || isLimited) && err == nil, err
+	isDue = !waits || isLimited
+	return isDue && err == nil, err
 }
 
 // MayWait returns the form of a command in which it may wait. If it does, it is undone, and Waits

@@ -29,7 +29,7 @@ type turn struct {
 	gate     *gate
 	host     Host
 	held     int  // places
-	unsent   int  // those of them whose requests are reserved at the pace
+	unsent   int  // places whose requests are reserved at the pace
 	hasAsked bool // take was called since the last call of settle
 }
 

@@ -14,7 +14,7 @@ func (s *interpreter) nextToken(f *lua.Frame, args []lua.Value) []lua.Value {
 	val, _ := s.View.Get(number, s.Single)
 	was := s.stored(f, number, val)
 	last, isWhole := value.Integer(was.Float())
-	if !was.IsNil() && (!was.IsNumber() || !isWhole || last >= 1<<53-1) {
+	if isToken := was.IsNumber() && isWhole && last < 1<<53-1; !isToken && !was.IsNil() {
 		f.Raisef("next_token: '%s' holds %s, want an integer below 2^53", s.Collections[number].Name,
 			shownValue(was))
 	}

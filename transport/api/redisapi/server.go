@@ -115,8 +115,8 @@ func New(c Config, n Node) *Server {
 // firstCharacters begin an array of RESP, or a line of text as people type and save it.
 const firstCharacters = "*\ufeff\t\r\n \"'#ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
-// Protocol implements core.Server. On a shared port, a connection may also begin with PING, SET,
-// AUTH or INFO as a plain line.
+// Protocol implements core.Server. On a shared port, a first line such as GET /a goes to HTTP,
+// whose match is longer.
 func (s *Server) Protocol() core.Protocol {
 	return core.Protocol{
 		Name: "Redis", Address: s.config.Listen,

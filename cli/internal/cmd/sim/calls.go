@@ -141,7 +141,7 @@ type tally struct {
 
 // tallies has the outcomes of calls.
 type tallies struct {
-	by    map[function]*tally // of those that the script has answered
+	by    map[function]*tally // of the calls that the script has answered
 	fates map[sim.Fate]uint64 // as tally.results
 }
 

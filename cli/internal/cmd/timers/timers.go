@@ -223,8 +223,8 @@ func (c selection) resolve(
 	return ids, isScheduled, nil
 }
 
-// dropTogether drops many timers by each entry. It returns those that are left, as all are for a
-// script before version 13 of the language.
+// dropTogether drops many timers by each entry. It returns the ids that it has not sent: a single
+// last one, or all if the script is in a language before version 13.
 func dropTogether(
 	ctx context.Context, o connect.Options, s *connect.Session, ids []string,
 ) (left []string, _ error) {
@@ -235,8 +235,8 @@ func dropTogether(
 		}
 		data, _ := scripting.EncodeCall(reserved.Timers, args...) // strings have an encoding
 		dropped, reply, err := connect.AskFor[[]bool](ctx, s, core.RequestCommand, data)
-		f, isRefused := errors.AsType[*core.Failure](err)
-		if isRefused && (f.Code == scripting.BadArguments || f.Code == scripting.UnknownCommand) {
+		ofOldLanguage := []string{scripting.BadArguments, scripting.UnknownCommand}
+		if f, ok := errors.AsType[*core.Failure](err); ok && slices.Contains(ofOldLanguage, f.Code) {
 			break
 		}
 		for i := 0; i < min(len(dropped), len(some)) && err == nil; i++ {

@@ -28,7 +28,7 @@ type sheet struct {
 	headerLine int
 	isPadded   bool // the header pads its names, so spaces around cells are trimmed
 	columns    []column
-	members    []*column // those of the fields of the value
+	members    []*column // the columns for the fields of the value
 	cells      []byte    // of the current row, one after the other
 	ends       []int     // the end of each cell in cells
 	label      []byte    // the first cell with text of the last row, cut to maxLabel+1 bytes
@@ -129,7 +129,8 @@ func (r *Reader) field(c *column, cell []byte) (err error) {
 
 func (r *Reader) keepsEmpty(c *column) bool {
 	isValue := strings.EqualFold(c.name, Value) || strings.EqualFold(c.name, r.valueColumn)
-	return c.suffix == textSuffix || c.suffix == "" && isValue && r.members == nil
+	isWholeValue := isValue && c.suffix == "" && r.members == nil
+	return isWholeValue || c.suffix == textSuffix
 }
 
 // roundedInteger matches an integer of 12 to 30 digits as a spreadsheet shows and saves it.

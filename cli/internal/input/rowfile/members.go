@@ -41,12 +41,14 @@ func (r *Reader) joinMembers() error {
 	hasValue := slices.ContainsFunc(r.row.Fields, func(f Field) bool { return f.Name == Value })
 	n := 0
 	for _, c := range r.members {
-		if text, isText := TextOf(c.field); c.field == nil || hasValue && isText && len(text) == 0 {
-			continue
-		} else if hasValue {
+		text, isText := TextOf(c.field)
+		switch isEmptyText := isText && len(text) == 0; {
+		case c.field == nil:
+		case !hasValue:
+			n++
+		case !isEmptyText:
 			return fmt.Errorf("the row has both value and %.64s; leave one of them empty", c.name)
 		}
-		n++
 	}
 	if n == 0 {
 		return nil

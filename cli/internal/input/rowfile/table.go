@@ -78,7 +78,7 @@ func (t *table) addMember(name string) *heading {
 	return h
 }
 
-// load sets the field of each column to that of a row. It reports whether the value is a record.
+// load copies the fields of a row into their columns. It reports whether the value is a record.
 func (t *table) load(row scripting.SnapshotRow) (isRecord bool, _ error) {
 	for i, field := range fieldsOf(row) {
 		t.fixed[i].field = field
@@ -132,7 +132,9 @@ func (t *table) survey(row scripting.SnapshotRow) error {
 		}
 	}
 	for h := range t.columns {
-		h.isJSON = h.isJSON || isBlank && len(h.field) > 0
+		if isBlank && len(h.field) > 0 {
+			h.isJSON = true
+		}
 	}
 	return err
 }
@@ -158,12 +160,17 @@ func (t *table) settle() error {
 		return fmt.Errorf("only some rows are tables with fields; %w", ErrNoColumns)
 	}
 	for i := range t.fixed {
-		h := &t.fixed[i]
-		h.isJSON = h.isJSON || h.hasEmpty && i != valueAt || i == valueAt && len(t.members) > 0
+		if h := &t.fixed[i]; i == valueAt {
+			h.isJSON = h.isJSON || len(t.members) > 0
+		} else {
+			h.isJSON = h.isJSON || h.hasEmpty
+		}
 	}
 	for _, h := range t.members {
-		readsEmpty := h.hasEmpty || t.IsBare && strings.EqualFold(h.name, Value)
-		h.isJSON = h.isJSON || readsEmpty && h.count < t.records
+		isNamedValue := t.IsBare && strings.EqualFold(h.name, Value)
+		if keepsEmpty := h.hasEmpty || isNamedValue; keepsEmpty && h.count < t.records {
+			h.isJSON = true
+		}
 	}
 	if t.records+t.others == 0 && !t.IsBare {
 		t.fixed[keyAt].count++
