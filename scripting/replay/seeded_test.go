@@ -27,7 +27,7 @@ var plantedMistakes = map[string][2]string{
 	"bank":        {"balance(to) + amount", "balance(to) + math.min(amount, 5)"},
 	"billing":     {"invoices:set(id, invoice)", "invoices:set(id, { stauts = invoice.status })"},
 	"checkout":    {"seats:set(seat, id)", "seats:set(id, seat)"},
-	"election":    {"service.epoch > 0", "service.epoch > 1"},
+	"election":    {"ctx.time() + lease_ms", "ctx.time() + lease_ms + 1"},
 	"everything":  {"kv:set(k, v) note(k) emit(\"set\", v)", "kv:set(k, v) note(k) emit(\"set\", k)"},
 	"flags":       {"flags:set(name, percent)", "flags:set(name, 50)"},
 	"invoice":     {"open:set(number, cents)", "open:set(number, cents + 1)"},
