@@ -44,6 +44,14 @@ func (a Addr) Split() (transport string, address Addr) {
 	return "", a
 }
 
+// termsPerEra is the number of terms in an era. A group that is restored or recovered goes on in
+// the next era, so a state machine can tell from two terms that entries may be lost between them.
+// Elections alone also reach the next era, after a million of them.
+const termsPerEra Term = 1_000_000
+
+// NextEra returns the first term of the era after that of t.
+func (t Term) NextEra() Term { return (t/termsPerEra + 1) * termsPerEra }
+
 // Position is the term and the index of an entry. Two logs with an entry at the same position are
 // equal up to it (Raft §5.3, the Log Matching Property).
 type Position struct {

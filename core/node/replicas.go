@@ -74,7 +74,10 @@ func (h *Handler) Open(
 	case first.Membership.Check() != nil:
 		done(first.Membership.Check())
 	default:
-		hard := core.HardState{Term: first.Term, Commit: first.Index}
+		hard := core.HardState{Commit: first.Index}
+		if first.Term != 0 { // the state is from a backup, or from the log of another group
+			hard.Term = first.Term.NextEra()
+		}
 		h.disk.addOwn(core.Update{Group: g, Install: first, Hard: hard}, load)
 	}
 }

@@ -33,6 +33,7 @@ return { name = "l", version = %d, migrations = {},
 type modelLease struct {
 	until, period int64 // zero: it does not expire
 	term          core.Term
+	restores      int // before its period began
 }
 
 func TestLeaseEndsOnlyAfterAWholePeriodOfOneLeader(t *testing.T) {
@@ -40,6 +41,7 @@ func TestLeaseEndsOnlyAfterAWholePeriodOfOneLeader(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		l := installedIn(t, leaseScript(1, "leases = true"), NewestLanguage)
 		model, now, term := map[int]modelLease{}, l.now(), core.Term(3)
+		restores := 0
 		do := func(name string, args ...any) string {
 			l.index++
 			e := timedEntry(int64(l.index), now, encode(t, name, args...))
@@ -51,11 +53,14 @@ func TestLeaseEndsOnlyAfterAWholePeriodOfOneLeader(t *testing.T) {
 			if r.IntN(10) == 0 {
 				now, term = now+r.Int64N(300), term+1
 			}
+			if r.IntN(40) == 0 {
+				now, term, restores = now+r.Int64N(300), term.NextEra(), restores+1
+			}
 			for key, m := range model {
-				if m.until != 0 && m.until <= now && m.term == term {
+				if m.until != 0 && m.until <= now && (m.term == term || m.restores != restores) {
 					delete(model, key)
 				} else if m.until != 0 && m.until <= now {
-					model[key] = modelLease{now + m.period, m.period, term}
+					model[key] = modelLease{now + m.period, m.period, term, restores}
 				}
 			}
 			switch key, to, ms := r.IntN(8), r.IntN(8), 1+r.Int64N(200); r.IntN(8) {
@@ -75,7 +80,7 @@ func TestLeaseEndsOnlyAfterAWholePeriodOfOneLeader(t *testing.T) {
 				l.restart()
 			default:
 				do("take", key, ms)
-				model[key] = modelLease{now + ms, ms, term}
+				model[key] = modelLease{now + ms, ms, term, restores}
 			}
 			var keys []string
 			for key := range model {

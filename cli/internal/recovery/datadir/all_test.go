@@ -94,9 +94,10 @@ func checkCluster(t *testing.T, dirs []string) core.HistoryID {
 		}
 	}
 	orders := all[0].log(7)
-	if all[0].Logs[0].Last.Index != 0 || all[1].Logs[0].Last != (core.Position{Term: 4, Index: 9}) ||
+	if all[0].Logs[0].Last.Index != 0 ||
+		all[1].Logs[0].Last != (core.Position{Term: secondEra, Index: 9}) ||
 		!reflect.DeepEqual(all[1].Logs, all[2].Logs) || len(all[1].Logs) != 1 ||
-		orders.Last != (core.Position{Term: 4, Index: 10}) || orders.History == 70 {
+		orders.Last != (core.Position{Term: secondEra, Index: 10}) || orders.History == 70 {
 		t.Errorf("got the logs %+v", all)
 	}
 	return all[0].History

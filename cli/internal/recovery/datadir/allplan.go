@@ -164,7 +164,7 @@ func (p *allPlan) planGroup(id core.GroupID) (g groupPlan) {
 		if g.newest.Last.Before(l.Last) || l.Last == g.newest.Last && l.Time > g.newest.Time {
 			g.newest = l
 		}
-		g.term, epoch = max(g.term, l.Term+1, l.Last.Term+1), max(epoch, l.Epoch)
+		g.term, epoch = max(g.term, l.Term.NextEra(), l.Last.Term.NextEra()), max(epoch, l.Epoch)
 	}
 	g.AllMachine = AllMachine{
 		Name: g.newest.Name, Last: g.newest.Last, Time: g.newest.Time, Aside: []core.NodeID{},

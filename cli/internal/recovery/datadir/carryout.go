@@ -108,7 +108,7 @@ func (v *recovery) extendLog(s *Survivor, audit []byte, now time.Time) error {
 		stamp = max(stamp, page[0].Time)
 	}
 	hard := s.state.Hard
-	hard.Term, hard.Vote = hard.Term+1, s.Node
+	hard.Term, hard.Vote = hard.Term.NextEra(), s.Node
 	at := func(n core.Index) core.Position {
 		return core.Position{Term: hard.Term, Index: s.Last.Index + n}
 	}

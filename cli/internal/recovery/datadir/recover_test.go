@@ -218,7 +218,7 @@ func checkRecovered(t *testing.T, dir string, plan Recovery) {
 	}
 	defer data.Close()
 	st, err := data.Store.State(core.DefaultGroup)
-	if err != nil || st.Last != (core.Position{Term: 3, Index: 5}) || st.Hard.Vote != 3 {
+	if err != nil || st.Last != (core.Position{Term: secondEra, Index: 5}) || st.Hard.Vote != 3 {
 		t.Fatalf("got %+v, %v", st, err)
 	}
 	entries, err := data.Store.Entries(nil, core.DefaultGroup, 1, 6, 1<<20)
@@ -394,3 +394,6 @@ func TestSurvivorWithDiscoveryIsStartedAsUsual(t *testing.T) {
 		t.Errorf("got %v and the steps\n%s", err, steps)
 	}
 }
+
+// secondEra is the first term after a recovery.
+const secondEra = 1_000_000

@@ -76,7 +76,7 @@ func (h *host) continueLog() error {
 	last := state.Last.Index
 	id := core.HistoryID(h.w.Rand.Uint64() | 1)
 	h.history = core.History{ID: id, After: h.history.ID, From: last}
-	hard := core.HardState{Term: state.Hard.Term + 1, Vote: h.id, Commit: state.Hard.Commit}
+	hard := core.HardState{Term: state.Hard.Term.NextEra(), Vote: h.id, Commit: state.Hard.Commit}
 	entries := []core.Entry{
 		{Kind: core.EntryNoop, Data: h.history.Encode()}, {Kind: core.EntryMembership, Data: data},
 	}
