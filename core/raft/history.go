@@ -82,13 +82,17 @@ func (r *Raft) hasOtherHistory(m *core.Message) bool {
 	return id != 0 && r.history.ID != 0 && id != r.history.ID
 }
 
-// takeHistory brings committed histories into force, and returns the history in out if it has
-// changed.
-func (r *Raft) takeHistory(out *Output) {
+// commitHistories brings committed histories into force.
+func (r *Raft) commitHistories() {
 	for len(r.newHistories) > 0 && r.newHistories[0].index <= r.commit {
 		r.history = r.history.Continue(r.newHistories[0].history)
 		r.newHistories = r.newHistories[1:]
 	}
+}
+
+// takeHistory returns the history in out if it has changed.
+func (r *Raft) takeHistory(out *Output) {
+	r.commitHistories()
 	if r.history != r.staged.reportedHistory {
 		r.staged.reportedHistory, out.History = r.history, r.history
 	}

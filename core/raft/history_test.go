@@ -81,3 +81,35 @@ func TestEmptyEntryStartsTheHistoryAfterAnUpgrade(t *testing.T) {
 		}
 	}
 }
+
+func TestMessageWithACommitIndexNamesTheHistory(t *testing.T) {
+	members := voters(1, 2)
+	members.Members[1].Role = core.Learner
+	disk := raftscript.NewDisk(members)
+	r, err := raft.New(raft.Config{ID: 1, Group: 1, NewHistory: 5}, disk.State(), disk)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Campaign()
+	var out raft.Output
+	seen := 0
+	for range 10 {
+		r.Take(&out)
+		for _, m := range out.Send {
+			if m.Commit > 0 && m.History() != 5 {
+				t.Errorf("got %v with commit index %d and history %v, want 5", m.Kind, m.Commit, m.History())
+			}
+			seen += int(m.Commit)
+		}
+		if out.HasWrite {
+			if err := disk.Write(out.Write); err != nil {
+				t.Fatal(err)
+			}
+			r.Wrote(out.Seq)
+		}
+		r.Tick()
+	}
+	if seen == 0 {
+		t.Error("no message had a commit index")
+	}
+}
