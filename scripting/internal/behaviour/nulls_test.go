@@ -128,7 +128,7 @@ func TestConversionKeepsNulls(t *testing.T) {
 		l := nullsWith(t, "")
 		l.expect(`["put","a",{"a":null,"o":{"z":null}}]`, "null")
 		next := strings.Replace(fmt.Sprintf(nullsScript, ""), "version = 1,",
-			"version = 2,"+oneWay(converting(body+" return row")), 1)
+			"version = 2,"+oneWay(converting(body+" return row"), "rows.a"), 1)
 		l.want(l.pushNewest(Source{Name: "nulls.lua", Text: []byte(next)}), `{`)
 		l.expect(`["get","a"]`, want)
 		l.finish()

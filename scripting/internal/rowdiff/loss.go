@@ -5,9 +5,12 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/value"
 )
 
+// Null is the stored value of a field that is null.
+const Null = "\xc0"
+
 // Rule says which differences between two forms of a row are no loss. It decides which migrations
-// are refused, so it is part of the language. A null is like a missing field, and all empty tables
-// are alike.
+// are refused, so it is part of the language. A missing field may become null, and all empty
+// tables are alike.
 type Rule struct {
 	Discards script.Discards
 	MayAdd   bool // new rows and fields
@@ -16,13 +19,14 @@ type Rule struct {
 // Loss returns the first difference between two stored values that r does not allow, or nil. name
 // is that of their collection. An empty value stands for nil.
 func (r Rule) Loss(name, was, now string) *script.Difference {
-	if was == now || was == "" && r.MayAdd || r.Discards.Has(name) {
+	if was == now || was == "" && (r.MayAdd || now == Null) || r.Discards.Has(name) {
 		return nil
 	}
 	if !isTable(was) || !isTable(now) {
 		return &script.Difference{Name: name, Was: was, Now: now}
 	}
-	for a, b := openTable(script.Raw(was)), openTable(script.Raw(now)); a.val != nil || b.val != nil; {
+	a, b := openTable(script.Raw(was), withNulls), openTable(script.Raw(now), withNulls)
+	for a.val != nil || b.val != nil {
 		key, x, y := nextPair(&a, &b)
 		if script.Text(x) == script.Text(y) {
 			continue

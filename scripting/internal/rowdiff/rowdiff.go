@@ -62,7 +62,8 @@ func (c *Counter) Row(before, after string) {
 		c.sum.Deleted++
 	default:
 		c.sum.Changed++
-		c.compareTables(openTable(script.Raw(before)), openTable(script.Raw(after)), 1)
+		c.compareTables(openTable(script.Raw(before), withoutNulls),
+			openTable(script.Raw(after), withoutNulls), 1)
 	}
 }
 
@@ -122,7 +123,7 @@ func (c *Counter) compareFields(was, now []byte, depth int) bool {
 	case now == nil:
 		return c.count(removed, depth)
 	}
-	a, b := openTable(was), openTable(now)
+	a, b := openTable(was, withoutNulls), openTable(now, withoutNulls)
 	return depth < maxDepth && a.isNarrow && b.isNarrow && c.compareTables(a, b, depth+1) ||
 		c.count(changed, depth)
 }
@@ -173,8 +174,8 @@ func appendKey(path []byte, key value.Token) []byte {
 	return append(path, cmp.Or(name, `""`)...)
 }
 
-// table reads the fields of a stored value in the order of their keys, without those that are null.
-// A value that is no table has none. What is stored has been checked, so errors are not.
+// table reads the fields of a stored value in the order of their keys. A value that is no table has
+// none. What is stored has been checked, so errors are not.
 type table struct {
 	key      value.Token
 	val      []byte // nil: no field is left
@@ -184,10 +185,16 @@ type table struct {
 	r      value.Reader
 	left   int
 	isList bool
+	nulls  nulls
 }
 
-func openTable(src []byte) table {
-	t := table{src: src, r: value.NewReader(src), key: value.Token{Kind: value.Number}}
+// nulls says whether a table reads the fields that are null.
+type nulls bool
+
+const withNulls, withoutNulls nulls = true, false
+
+func openTable(src []byte, n nulls) table {
+	t := table{src: src, nulls: n, r: value.NewReader(src), key: value.Token{Kind: value.Number}}
 	head, _ := t.r.Next()
 	t.left, t.isList = head.Len, head.Kind == value.Array
 	t.isNarrow = t.isList || head.Kind == value.Map && head.Len <= maxWidth
@@ -204,7 +211,7 @@ func (t *table) next() {
 		}
 		from := t.r.Pos()
 		_ = t.r.Skip()
-		if val := t.src[from:t.r.Pos()]; !bytes.Equal(val, value.AppendNil(make([]byte, 0, 1))) {
+		if val := t.src[from:t.r.Pos()]; t.nulls == withNulls || string(val) != Null {
 			t.val = val
 		}
 	}
