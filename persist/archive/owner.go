@@ -15,9 +15,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
-// A bucket that has backups belongs to one cluster. A new history may write there only under the
-// name of that cluster, or after Claim. The empty file with the highest number records the history
-// of the owner. The last file of each of its nodes gives a name, because their lists may differ:
+// A bucket that has backups belongs to one cluster. A new history may write there only if it
+// continues another, and runs under the name of that cluster or of a Claim. The empty file with the
+// highest number records the history of the owner. The last file of each of its nodes gives a name,
+// because their lists may differ:
 //
 //	owner/3-9f3c61d2a07be845-5d41402abc4b2a76-node2.owner
 //
@@ -47,8 +48,8 @@ type owner struct {
 	hashes  map[string]string // by node
 }
 
-// CheckSuccessor returns ErrTaken if a new cluster with this Writer.Name may not write to a bucket.
-// Other errors are those of the bucket.
+// CheckSuccessor returns ErrTaken if a restored cluster with this Writer.Name may not write to a
+// bucket. A cluster that begins empty has no name here. Other errors are those of the bucket.
 func CheckSuccessor(ctx context.Context, bucket Bucket, name string) error {
 	list, err := List(ctx, bucket)
 	if err != nil {
@@ -103,7 +104,11 @@ func (s *Scheduler) checkOwner(ctx context.Context) error {
 	status, name := w.Status(), w.Name(ctx)
 	history := historyOf(&status)
 	hasWritten := slices.ContainsFunc(list, func(b Backup) bool { return b.History == history })
-	isOwner := last.history == history || last.admits(name, list) || last.number == 0 && hasWritten
+	heir := name
+	if status.History == nil || status.History.After == 0 {
+		heir = "" // it began empty
+	}
+	isOwner := last.history == history || last.admits(heir, list) || last.number == 0 && hasWritten
 	if !isOwner && !hasWritten {
 		return fmt.Errorf("%s %w; give this cluster another backup URL", bucket, ErrTaken)
 	}

@@ -13,6 +13,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
+// unrestored is a history that began empty, as the first one did.
+const unrestored = 9
+
 // writer is the only node of a history, under a name.
 type writer struct {
 	member
@@ -22,7 +25,10 @@ type writer struct {
 
 func (w writer) Status() core.NodeStatus {
 	s := w.member.Status()
-	s.History = &core.History{ID: w.history}
+	s.History = &core.History{ID: w.history, After: w.history - 1}
+	if w.history == unrestored {
+		s.History.After = 0
+	}
 	return s
 }
 
@@ -85,6 +91,15 @@ func TestOnlyASuccessorWritesToABucketWithBackups(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestClusterThatBeganEmptySucceedsNone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newStore()
+		if !writes(t, b, 1, "a") || writes(t, b, unrestored, "a") || !writes(t, b, 2, "a") {
+			t.Error("want that only the first cluster and the restored one write")
+		}
+	})
 }
 
 // The nodes that a cluster has grown by may have a longer list than the first ones.

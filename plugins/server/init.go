@@ -14,7 +14,8 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
 )
 
-// ErrClusterExists is returned by Init if a node has data. Nothing was changed.
+// ErrClusterExists is returned by Init if a node has data, or Config.Backup has backups. Nothing
+// was changed.
 var ErrClusterExists = discovery.ErrHasData
 
 // ErrNotFormed is returned by Init if the nodes are not ready to form a cluster. Nothing was
@@ -29,9 +30,10 @@ var ErrNotFormed = discovery.ErrNotReady
 // on, unless the node has Insecure or requires client certificates; see Discovery.SaveToken.
 //
 // Call Init once in the life of a cluster, and never as part of a start: nodes whose volumes are
-// not mounted look like new ones. Init refuses unless every address answers and no node has data.
-// With Discovery, at least three nodes must wait. Errors: *ConfigError, ErrClusterExists,
-// ErrNotFormed and that of SaveToken; after any other, the cluster may still form.
+// not mounted look like new ones. Init refuses unless every address answers, no node has data,
+// and Backup has no backups. With Discovery, at least three nodes must wait. Errors: *ConfigError,
+// ErrClusterExists, ErrNotFormed and that of SaveToken; after any other, the cluster may still
+// form.
 func Init(ctx context.Context, c Config) ([]core.DiscoveredNode, error) {
 	members, err := c.init(ctx)
 	if err != nil && ctx.Err() != nil && !errors.Is(err, ctx.Err()) {
@@ -41,6 +43,9 @@ func Init(ctx context.Context, c Config) ([]core.DiscoveredNode, error) {
 }
 
 func (c Config) init(ctx context.Context) ([]core.DiscoveredNode, error) {
+	if err := c.checkNoBackups(ctx); err != nil {
+		return nil, err
+	}
 	if c.ID != 0 && !c.discovers() {
 		c, err := c.complete()
 		if err != nil {

@@ -2,9 +2,12 @@ package server
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
@@ -29,6 +32,24 @@ func CheckSuccession(ctx context.Context, c Config, isListed bool) error {
 // Succeed (not meant for users) gives the Backup of a complete Config to its cluster.
 func Succeed(ctx context.Context, c Config) error {
 	return archive.Claim(ctx, c.Backup.Bucket, c.successionName())
+}
+
+// checkTime bounds the wait of Init for the list of backups.
+const checkTime = 15 * time.Second
+
+// checkNoBackups refuses to begin an empty cluster where one may have been lost. If the bucket
+// cannot be read, the nodes make the same check before they write there.
+func (c Config) checkNoBackups(ctx context.Context) error {
+	if c.Backup == nil || c.Backup.Bucket == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
+	if !errors.Is(archive.CheckSuccessor(ctx, c.Backup.Bucket, ""), archive.ErrTaken) {
+		return nil
+	}
+	return fmt.Errorf("%w: %s has its backups. If its nodes are lost, run tidelock restore with that "+
+		"URL; a new cluster needs another backup URL", ErrClusterExists, c.Backup.Bucket)
 }
 
 // successionName returns the archive.Writer.Name that the configuration asks for. Buckets store its

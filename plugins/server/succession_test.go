@@ -3,7 +3,10 @@ package server
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
 func TestNameOfAClusterMustLeadToItsNode(t *testing.T) {
@@ -38,5 +41,19 @@ func TestNameOfAClusterMustLeadToItsNode(t *testing.T) {
 		if config.provenName(t.Context(), true) == "" {
 			t.Errorf("%v at %s: a node that has found itself has no name", c.names, c.advertise)
 		}
+	}
+}
+
+func TestInitRefusesALocationWithBackups(t *testing.T) {
+	c, dir := discoveringConfigs(t, 1)[0], t.TempDir()
+	c.Backup = &archive.Schedule{Bucket: archive.Dir(dir)}
+	if err := c.checkNoBackups(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	const name = "20300131T120000.000Z-0000000000000001-node1.snap"
+	write(t, filepath.Join(dir, name), "state")
+	write(t, filepath.Join(dir, name+".sha256"), "sum")
+	if _, err := Init(t.Context(), c); !errors.Is(err, ErrClusterExists) || !hasText(err, "restore") {
+		t.Errorf("got %v, want the advice to restore", err)
 	}
 }
