@@ -109,8 +109,8 @@ type Config struct {
 	TraceRPC        bool          // log every message between nodes, at level debug
 
 	// Retain is how far back the machines can be replayed, from older snapshots and entries; default
-	// one hour; negative: none are retained. RetainBytes limits these files; default a quarter of
-	// the disk, at most 4 GiB.
+	// one hour, but none beside a core.SnapshotStore; negative: none are retained. RetainBytes limits
+	// these files; default a quarter of the disk, at most 4 GiB.
 	Retain      time.Duration
 	RetainBytes int64
 

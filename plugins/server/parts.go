@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/node"
@@ -46,6 +47,7 @@ type parts struct {
 	ended     *records.Store // store, as the node has it
 	snapshots core.Snapshots
 	retained  *retained.Log
+	keep      time.Duration              // how far back retained is to reach
 	services  map[string]*outbox.Service // by name
 	webhooks  webhooks
 	budget    *core.Budget // of the clients and the routes
@@ -136,8 +138,10 @@ func openParts(c Config, fsys vfs.FS, disk *space.Disk, r *records.Records) (*pa
 		p.scheduler = archive.NewScheduler(schedule, c.Log)
 		p.recallBackups()
 	}
+	p.keep = c.keep()
 	if own, ok := store.(core.SnapshotStore); ok {
-		p.snapshots = own
+		// The retained log is in plain files, and such a store may encrypt its data.
+		p.snapshots, p.keep = own, max(c.Retain, 0)
 	} else if p.snapshots, err = snapfile.Open(fsys, c.snapshotDir()); err != nil {
 		return nil, errors.Join(fmt.Errorf("open snapshots: %w", err), store.Close())
 	}

@@ -26,7 +26,7 @@ func (p *parts) openRetained(fsys vfs.FS, snapshots core.Snapshots) core.Snapsho
 	}
 	p.retained = retained.Open(retained.Config{
 		FS: fsys, Dir: nodedir.Retained(c.Dir), Disk: p.records.Identity().Disk, Store: p.store,
-		Snapshots: snapshots, Keep: c.keep(),
+		Snapshots: snapshots, Keep: p.keep,
 		MaxBytes: cmp.Or(c.RetainBytes, maxBytes), Now: p.clock.Wall, Log: c.Log,
 	})
 	p.disk.SetRetained(p.retained)
@@ -49,9 +49,8 @@ func (p *parts) retainedStatus(g core.GroupID) *core.RetainedLog {
 	if listed := p.cluster.Directory().Group(g); listed != nil {
 		history = listed.History
 	}
-	keep := p.config.keep()
-	lacks := keep - max(time.Duration(p.clock.Wall()-s.Time), 0)
-	s.KeepMS = keep.Milliseconds()
+	lacks := p.keep - max(time.Duration(p.clock.Wall()-s.Time), 0)
+	s.KeepMS = p.keep.Milliseconds()
 	if lacks >= minLack && s.Index > max(history.From, 1) {
 		s.LacksMS = lacks.Milliseconds()
 	}

@@ -143,9 +143,10 @@ func (s *settings) addDisk(config *server.Config) (err error) {
 		return err
 	}
 	config.RetainBytes, err = bytesOf(s.Context, "history-bytes")
-	config.Retain = s.Duration("history")
-	if config.Retain == 0 || config.RetainBytes == 0 && s.String("history-bytes") != "" {
+	if s.Duration("history") == 0 || config.RetainBytes == 0 && s.String("history-bytes") != "" {
 		config.Retain = -1 // zero is the default
+	} else if _, isSet := s.origins["history"]; isSet {
+		config.Retain = s.Duration("history")
 	}
 	return err
 }
