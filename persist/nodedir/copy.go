@@ -128,11 +128,13 @@ func compareEntries(got core.Store, g core.GroupID, want []core.Entry) error {
 			return err
 		}
 		for i, e := range list {
-			w := want[i]
-			if e.Position != w.Position || e.Kind != w.Kind || e.Time != w.Time ||
-				!bytes.Equal(e.Data, w.Data) {
-				return different("entry %d of group %d: got %v %v, want %v %v",
-					w.Index, g, e.Position, e.Kind, w.Position, w.Kind)
+			switch w := want[i]; {
+			case e.Position != w.Position || e.Kind != w.Kind || e.Time != w.Time:
+				return different("entry %d of group %d: got %v %v at time %d, want %v %v at time %d",
+					w.Index, g, e.Position, e.Kind, e.Time, w.Position, w.Kind, w.Time)
+			case !bytes.Equal(e.Data, w.Data):
+				return different("entry %d of group %d: got %d bytes of other data, want the %d that "+
+					"were written", w.Index, g, len(e.Data), len(w.Data))
 			}
 		}
 		want = want[len(list):]

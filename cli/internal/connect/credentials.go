@@ -117,8 +117,8 @@ func secretOf(flag, path, given string) (string, error) {
 		return given, nil
 	}
 	f, err := os.Open(path)
-	if err != nil {
-		return "", fmt.Errorf("--%s: %w", flag, err)
+	if err != nil { // path may be the secret itself, so the error leaves it out
+		return "", fmt.Errorf("--%s takes the name of a file: %w", flag, errors.Unwrap(err))
 	}
 	defer f.Close()
 	secret, err := ReadSecret(f)

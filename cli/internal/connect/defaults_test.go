@@ -1,7 +1,9 @@
 package connect
 
 import (
+	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -89,6 +91,13 @@ func TestTokenOfInitGoesOnlyToTheClusterOfItsFile(t *testing.T) {
 		if code != exit.OK || got != want {
 			t.Errorf("%q: got code %d and the token %q, want %q", flags, code, got, want)
 		}
+	}
+}
+
+func TestSecretInPlaceOfItsFileIsNotRepeated(t *testing.T) {
+	_, err := secretOf("token-file", "the-secret", "")
+	if !errors.Is(err, fs.ErrNotExist) || strings.Contains(err.Error(), "the-secret") {
+		t.Errorf("got %v, want a missing file without its name", err)
 	}
 }
 

@@ -137,7 +137,7 @@ func changeRole(op access.Op) action {
 	}
 }
 
-// changeGrants is change, and then warns of a template that does not exist.
+// changeGrants is change, and then warns of a machine that does not exist.
 func changeGrants(ctx context.Context, o connect.Options, c access.Change) error {
 	err := change(ctx, o, c)
 	if err != nil || c.Op == access.RevokeRole || len(c.Grants) == 0 {
@@ -146,6 +146,15 @@ func changeGrants(ctx context.Context, o connect.Options, c access.Change) error
 	if like := c.Grants[0].Like; like != "" && like != core.DefaultMachine && isMissing(ctx, o, like) {
 		quote.Fprintf(o.Err, "warning: there is no machine %s, so user %s can create no machine until "+
 			"it exists: tidelock machine create %[1]s --script FILE\n", like, c.User)
+	}
+	checked := map[string]bool{"": true, core.DefaultMachine: true}
+	for _, g := range c.Grants {
+		isPattern := g.Like != "" || strings.ContainsAny(g.Machine, "*{")
+		if !isPattern && !checked[g.Machine] && isMissing(ctx, o, g.Machine) {
+			quote.Fprintf(o.Err, "warning: there is no machine %s; the grant applies once there is one\n",
+				g.Machine)
+		}
+		checked[g.Machine] = true
 	}
 	return nil
 }

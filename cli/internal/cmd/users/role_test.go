@@ -24,7 +24,8 @@ func TestGrantWarnsOfALikelyMistake(t *testing.T) {
 		directory.Ready)
 	for words, want := range map[string]string{
 		"grant app write --on-machine t-{org}":                "",
-		"grant app write --on-machine t-1":                    "",
+		"grant app write --on-machine t-1":                    "there is no machine t-1",
+		"grant app write --on-machine model":                  "",
 		"grant ann write --on-machine t-*":                    "",
 		"grant ann write --on-machine t-{org}":                "has no [issuer.ann]",
 		"revoke app write --on-machine t-*":                   "",

@@ -27,7 +27,7 @@ import (
 const assumeIdle = "assume-idle"
 
 // Flags are the flags that Parse reads, for a command that restores.
-func Flags() []cli.Flag { return FlagsTo("restore", "that of the backup") }
+func Flags() []cli.Flag { return FlagsTo("restore", "the latest that the source has") }
 
 // FlagsTo is Flags for a command that does something else with the state. otherwise describes its
 // time without the flags.
