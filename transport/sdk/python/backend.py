@@ -13,7 +13,7 @@ import zipfile
 from pathlib import Path
 from typing import Dict
 
-VERSION = "0.9.0"
+VERSION = "0.10.0"
 
 SOURCE = Path(__file__).resolve().parent
 

@@ -8,7 +8,7 @@ import (
 )
 
 // Release is the number of this version. The Makefile reads it from here.
-const Release = "0.9.0"
+const Release = "0.10.0"
 
 // version and commit are set by the Makefile, with -ldflags -X.
 var version, commit string
