@@ -31,15 +31,22 @@ func EncodeSeed() []byte {
 	return data
 }
 
-// WithSeed returns a command of EncodeSeed, EncodeInstallIn, EncodePushIn or EncodeUpgrade with
-// another seed, if it has one. It is for tests and simulations, which have to be repeatable.
+// WithSeed returns a command that has a seed with another one, and any other command unchanged. It
+// is for tests and simulations, which have to be repeatable.
 func WithSeed(command []byte, seed Seed) []byte {
 	rest, libraries := names.CutLibraries(command)
 	name, a, ok := requests.OpenReserved(rest)
-	if !ok || names.SeedAt(name) == 0 || a.Left() != names.SeedAt(name) {
+	if !ok || names.SeedAt(name) == 0 || a.Left() < names.SeedAt(name) {
 		return command
 	}
-	return names.WithLibraries(slices.Concat(rest[:max(len(rest)-len(seed), 0)], seed[:]), libraries)
+	r := &a.Call().R
+	for range names.SeedAt(name) {
+		if r.Skip() != nil {
+			return command
+		}
+	}
+	before, after := rest[:max(r.Pos()-len(seed), 0)], rest[r.Pos():]
+	return names.WithLibraries(slices.Concat(before, seed[:], after), libraries)
 }
 
 // Draws reports whether the running script needs a Seed. It may be called from any goroutine.

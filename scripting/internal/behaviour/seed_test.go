@@ -50,6 +50,20 @@ func newRaffle(t *testing.T, draws bool, seed Seed) *living {
 	return l
 }
 
+func TestWithSeedMakesEveryChangeRepeatable(t *testing.T) {
+	for _, c := range []Change{{}, {Assume: "m"}, {IsRollback: true, Discard: []string{"rows"}}} {
+		c.Source, c.Language = raffle(2, true), NewestLanguage
+		var commands [2][]byte
+		for i := range commands {
+			data, err := c.Command()
+			commands[i] = WithSeed(must(t, data, err), Seed{1})
+		}
+		if !bytes.Equal(commands[0], commands[1]) {
+			t.Errorf("with assume %q and discard %q: the commands differ", c.Assume, c.Discard)
+		}
+	}
+}
+
 // TestTokenIsTheDocumentedHMAC computes a token from its definition, which never changes.
 func TestTokenIsTheDocumentedHMAC(t *testing.T) {
 	first, second := Seed{1}, Seed{2}
