@@ -27,7 +27,7 @@ local jobs = state.map("jobs", { indexes = { turn = { "turn" }, due = { "due" } 
 local dead = state.map("dead")
 ---@type tidelock.Map<Lease>
 local leases = state.map("leases", { leases = true }) -- by the id of the job; an outage ends none
-local last, tokens = state.value("last", 0), state.value("tokens")
+local ids, tokens = state.value("ids"), state.value("tokens")
 
 local LEASE_MS, ATTEMPTS, FIRST_PAUSE_MS = 30000, 5, 1000 -- each further pause is twice as long
 local MOST_CHECKED = 100 -- due jobs that one take looks at
@@ -100,9 +100,9 @@ return {
     ---@return integer
     push = function(payload, priority)
       if payload == nil then fail("bad_arguments", "a job needs a payload") end
-      last:set(last:get() + 1)
-      enqueue(last:get(), { payload = payload, priority = priority or 0, attempts = 0 })
-      return last:get()
+      local id = ids:next_token() -- a counter would repeat ids after a restore
+      enqueue(id, { payload = payload, priority = priority or 0, attempts = 0 })
+      return id
     end,
 
     --- Leases the next job. Without one, it waits if the client has asked to, and may return nil.

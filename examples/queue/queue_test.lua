@@ -70,7 +70,7 @@ return {
     end,
 
     ["a job that keeps failing pauses longer each time, and is then dead"] = function(t)
-      t.call("push", "poison")
+      local id = t.call("push", "poison")
       for attempt = 1, 5 do
         local job = take(t)
         t.equal(job.attempt, attempt)
@@ -80,10 +80,10 @@ return {
         t.advance(1)
       end
       t.equal(take(t), nil)
-      t.equal(t.query("dead").rows, { { 1, { payload = "poison", priority = 0, attempts = 5, error = "no luck" } } })
-      t.call("revive", 1)
+      t.equal(t.query("dead").rows, { { id, { payload = "poison", priority = 0, attempts = 5, error = "no luck" } } })
+      t.call("revive", id)
       t.equal(take(t).attempt, 1)
-      t.fails("not_dead", "bury", 1)
+      t.fails("not_dead", "bury", id)
     end,
   },
 
