@@ -186,3 +186,15 @@ func TestNumberIsNeverTextWithoutAWarning(t *testing.T) {
 		c.fails(exit.Usage, want, "import", "-", "--command=typed", flag)
 	}
 }
+
+func TestIgnoredFieldOfAWholeValueIsNotImported(t *testing.T) {
+	t.Parallel()
+	c := start(t, "testdata/records.lua")
+	c.input = "key,value.name,value.ssn\nz,Zed,secret\n"
+	for _, field := range []string{"value.ssn", "ssn"} {
+		c.run(exit.Failed, "import", "-", "--format=csv", "--command=save", "--ignore", field)
+		if !strings.Contains(c.log, "takes all of value; change that field in the file") {
+			t.Errorf("--ignore %s: got %q", field, c.log)
+		}
+	}
+}

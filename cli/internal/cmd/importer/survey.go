@@ -244,6 +244,9 @@ func (e *evidence) decide(b *binder) (passing, error) {
 	case err != nil:
 	case e.tally.contradicts(p):
 		err = e.errContradicted(b, p)
+	case p == whole && e.hasOwn(&b.columns, e.adjusted):
+		err = &rowfile.LineError{Line: e.record.line, Err: fmt.Errorf("--ignore or --type names a field "+
+			"within value, but %s takes all of value; change that field in the file", e.whole.Signature())}
 	case p == whole:
 		e.warnOfWhole(b)
 	}
@@ -315,8 +318,6 @@ func (e *evidence) warnOfWhole(b *binder) {
 	c, at := &e.whole.command, cmp.Or(e.named(), e.record)
 	var reason string
 	switch {
-	case e.hasOwn(&b.columns, e.adjusted):
-		at, reason = e.record, "a flag names a field within value, but no field names a parameter"
 	case !c.isUntyped(at.target), at.target == rowfile.Value && e.namesOther.line == 0:
 		return
 	case e.named().line > 0 && e.byFields.err != nil:
@@ -325,7 +326,7 @@ func (e *evidence) warnOfWhole(b *binder) {
 		reason = fmt.Sprintf("no field of value, such as %.64q, names a parameter", at.field)
 	}
 	b.warn(c.Signature(), "line %d: %s of %s, so all of value is passed as %s in every row. If "+
-		"that is right, add %s; otherwise --rename value.FIELD=PARAMETER or --ignore value.FIELD",
+		"that is right, add %s; otherwise --rename value.FIELD=PARAMETER",
 		at.line, reason, c.Signature(), cmp.Or(at.target, rowfile.Value),
 		b.flagForWhole(cmp.Or(at.target, rowfile.Value)))
 }
