@@ -415,7 +415,7 @@ func TestWorkOfAnOldFieldIsNotTakenForNewWork(t *testing.T) {
 		"migrate = function() end, commands =", 1))
 	l := bookedWith(t, old, 12, 3)
 	l.wantDeploy(`begin it with { name = "start", since = 2 }`, 3, orderMaps, doubling)
-	l.wantDeploy("give since = 2 to the entry with that work", 3, orderMaps,
+	l.wantDeploy("give since = 2 to the last entry whose work", 3, orderMaps,
 		`{ name = "start", since = 1 }`, doubling)
 	l.wantDeploy("OK [triple]", 3, orderMaps, `{ name = "start", since = 1 }`, since(2, doubling),
 		tripling)
@@ -442,6 +442,17 @@ func TestPlanReportsTheRowsThatDiscardsDeletes(t *testing.T) {
 	const want = `"by":"discards","changed":0,"collection":"orders","deleted":3`
 	if got := l.do(must(t, data, err)); !strings.Contains(got, want) {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestPlanCountsTheRowsOfEachMigration(t *testing.T) {
+	l := bookedWith(t, booked(1, orderMaps), NewestLanguage, 3)
+	data, err := l.changeTo(booked(2, orderMaps, doubling, tripling), 2).Plan()
+	got := l.do(must(t, data, err))
+	for _, name := range []string{"double", "triple"} {
+		if !strings.Contains(got, `"migration":"`+name+`"`) || strings.Count(got, `"rows":3`) != 2 {
+			t.Errorf("got %s, want 3 rows for %s", got, name)
+		}
 	}
 }
 

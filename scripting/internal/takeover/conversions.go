@@ -108,7 +108,7 @@ func (p *pass) rewrite(number int, choose func(key string) bool) *core.Failure {
 	if failure != nil {
 		return failure
 	} else if p.writes != nil && counter.Writes().Rows > 0 {
-		p.writes.Add(counter.Writes())
+		p.addWrites(counter.Writes())
 	}
 	return losses.refusal()
 }

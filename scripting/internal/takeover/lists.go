@@ -155,21 +155,19 @@ func (c *Change) checkSkipped() *core.Failure {
 func checkGap(earlier, later *script.Script) *core.Failure {
 	lo, hi, list := earlier.Version+1, later.Version-1, later.Migrations
 	isListed := len(list) > 0 && list[0].Since != 0 && list[0].Since <= earlier.Version
-	// Unless a since reaches the earlier version, an entry without one may be its work.
 	reaches := func(m script.Migration) bool { return m.Since >= earlier.Version }
-	isUnclear := isListed && list[len(list)-1].Since == 0 && !slices.ContainsFunc(list, reaches)
 	switch {
 	case earlier.Rules.Migrations:
 		return nil
-	case earlier.HasOldFields() && (isUnclear || !isListed && lo > hi):
-		next := fmt.Sprintf(`begin it with { name = "start", since = %d }, and leave out the work of `+
-			"that version, or it runs again", earlier.Version)
-		if isListed {
-			next = fmt.Sprintf("give since = %d to the entry with that work, or add one without "+
-				"functions; otherwise the work runs again", earlier.Version)
-		}
+	case isListed && list[len(list)-1].Since == 0 && !slices.ContainsFunc(list, reaches):
+		return refuse(fmt.Sprintf("version %d runs, but the list has no since that high, so work that "+
+			"this data has had may run again", earlier.Version),
+			fmt.Sprintf("give since = %d to the last entry whose work it has had", earlier.Version))
+	case !isListed && lo > hi && earlier.HasOldFields(): // their work may have moved into the list
 		return refuse(fmt.Sprintf("version %d is from before migrations, and the list does not say "+
-			"which work its migrate or convert has done", earlier.Version), next)
+			"which work its migrate or convert has done", earlier.Version),
+			fmt.Sprintf(`begin it with { name = "start", since = %d }, and leave out the work of that `+
+				"version, or it runs again", earlier.Version))
 	case isListed || lo > hi:
 		return nil
 	}

@@ -170,7 +170,8 @@ func (t *tally) refusal() *core.Failure {
 	switch {
 	case t.first.Was == rowdiff.Null && t.first.Now == "" && !t.p.IsBack:
 		return refuse(fmt.Sprintf("migration '%s' loses %s; %s", t.p.m.Name, what, t.example),
-			fmt.Sprintf("copy the field from json.keep_nulls(row), or add discards = { %q }", name))
+			fmt.Sprintf("copy the field from json.keep_nulls(row), also in the reverse; or add "+
+				"discards = { %q }", name))
 	case t.first.IsAddition() && !t.p.IsBack:
 		return t.p.refuseLeft(what)
 	case t.first.IsAddition():

@@ -10,6 +10,7 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting/internal/rowdiff"
 	"github.com/tidelock-raft/tidelock/scripting/internal/script"
 	"github.com/tidelock-raft/tidelock/scripting/internal/state"
+	"github.com/tidelock-raft/tidelock/scripting/value/reserved"
 )
 
 // pass is one migration of a script, in one direction.
@@ -159,9 +160,17 @@ func (p *pass) count(mark int) {
 			counter.Row(r.was.val, r.now.val)
 		}
 		if w := counter.Writes(); w.Added+w.Changed+w.Deleted > 0 {
-			p.writes.Add(w)
+			p.addWrites(w)
 		}
 	}
+}
+
+// addWrites adds to the writes of a plan. Those of several migrations are counted apart.
+func (p *pass) addWrites(w reserved.CollectionWrites) {
+	if len(p.applied())+len(p.reversed()) > 1 {
+		w.Migration = p.m.Name
+	}
+	p.writes.Add(w)
 }
 
 // tryOnEmptyMachine refuses a new migration that makes data of its own. A new machine runs no

@@ -27,6 +27,7 @@ type Writes []CollectionWrites
 type CollectionWrites struct {
 	By         string `json:"by"` // convert, migrate, rollback, revert or discards
 	Collection string `json:"collection"`
+	Migration  string `json:"migration,omitempty"` // if the push has several
 
 	Rows    int64 `json:"rows"` // that were compared
 	Added   int64 `json:"added"`
@@ -49,14 +50,17 @@ type FieldWrites struct {
 	Removed int64  `json:"removed"`
 }
 
-// Add adds the writes to further rows. The result is sorted by function and collection.
+// Add adds the writes to further rows. The result is sorted by migration, function and
+// collection.
 func (w *Writes) Add(more ...CollectionWrites) {
 	for _, c := range more {
 		at, ok := slices.BinarySearchFunc(*w, c, func(a, b CollectionWrites) int {
-			return cmp.Or(cmp.Compare(a.By, b.By), cmp.Compare(a.Collection, b.Collection))
+			return cmp.Or(cmp.Compare(a.Migration, b.Migration), cmp.Compare(a.By, b.By),
+				cmp.Compare(a.Collection, b.Collection))
 		})
 		if !ok {
-			*w = slices.Insert(*w, at, CollectionWrites{By: c.By, Collection: c.Collection})
+			empty := CollectionWrites{By: c.By, Collection: c.Collection, Migration: c.Migration}
+			*w = slices.Insert(*w, at, empty)
 		}
 		(*w)[at].add(c)
 	}

@@ -34,6 +34,9 @@ func printWrites(out io.Writer, writes reserved.Writes) {
 		if w.IsSample {
 			text += fmt.Sprintf(" (a sample of %s)", countOf(w.Rows, "row"))
 		}
+		if w.Migration != "" {
+			text += " by " + w.Migration
+		}
 		quote.Fprintf(out, "%s %s: %s\n", w.By, w.Collection, text)
 		for _, f := range w.Fields {
 			quote.Fprintf(out, "  %s: %s\n", f.Field, phrases(f.Added, f.Changed, f.Removed, "removed",
