@@ -110,7 +110,8 @@ func (s *Scheduler) checkOwner(ctx context.Context) error {
 	}
 	isOwner := last.history == history || last.admits(heir, list) || last.number == 0 && hasWritten
 	if !isOwner && !hasWritten {
-		return fmt.Errorf("%s %w; give this cluster another backup URL", bucket, ErrTaken)
+		return fmt.Errorf("%s %w; give this cluster another backup URL, or, if the other one was lost, "+
+			"run tidelock restore on empty nodes", bucket, ErrTaken)
 	}
 	isRecorded := last.history == history && last.hashes[fmt.Sprint(status.Node)] == hashOf(name)
 	if isOwner && name != "" && !isRecorded {

@@ -1,6 +1,8 @@
 package contexts
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -155,7 +157,9 @@ func parse(c *cli.Context) (x connect.Context, err error) {
 			_, err = os.Stat(*path)
 		}
 		if err != nil {
-			return x, fmt.Errorf("--%s: %w", flag, err)
+			// The value may be the secret itself, so the error leaves it out.
+			err = cmp.Or(errors.Unwrap(err), err)
+			return x, fmt.Errorf("--%s takes the name of a file: %w", flag, err)
 		}
 	}
 	if _, err := tlsflags.Dialer(c, nil); err != nil {

@@ -24,8 +24,9 @@ func (o Options) initCommand() *cli.Command {
 	return &cli.Command{
 		Name: "init", Usage: "form a new cluster of the nodes that wait without data",
 		Description: "Run it once, on any one host, with the configuration of the node there. It\n" +
-			"refuses unless every address answers and no node has data. With --discover, at\n" +
-			"least three nodes must wait. It returns when the cluster serves clients.\n\n" +
+			"refuses unless every address answers, no node has data, and the --backup URL has\n" +
+			"no backups. With --discover, at least three nodes must wait. It returns when the\n" +
+			"cluster serves clients.\n\n" +
 			"If other hosts reach the nodes, it adds the user admin, saves a token of that user,\n" +
 			"and turns access control on. It does not with --insecure or --api.tls.mode mutual\n" +
 			"on the nodes.\n\n" +
@@ -55,6 +56,9 @@ func (o Options) init(c *cli.Context) error {
 		return err
 	}
 	config, err := o.Config(c)
+	if err == nil {
+		config.Backup, err = Backup(c)
+	}
 	if err != nil {
 		return err
 	}

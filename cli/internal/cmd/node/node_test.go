@@ -71,7 +71,7 @@ func defaultConfig() server.Config {
 		Store:      server.Plugin{Options: map[string]string{}},
 		Machine:    server.Plugin{Name: "lua", Options: map[string]string{}},
 		Tick:       10 * time.Millisecond, Election: 500 * time.Millisecond,
-		Retain: time.Hour, CheckFiles: 24 * time.Hour,
+		CheckFiles: 24 * time.Hour,
 	}
 }
 
@@ -113,7 +113,7 @@ func TestFlagsBecomeAConfig(t *testing.T) {
 		APIListen: "i:3", APIConnections: 8,
 		Seed: 9, Tick: time.Millisecond, Heartbeat: 2 * time.Millisecond,
 		Election: 30 * time.Millisecond, SnapshotEntries: 5, SnapshotBytes: 1024,
-		TraceRPC: true, Retain: time.Hour, CheckFiles: 24 * time.Hour,
+		TraceRPC: true, CheckFiles: 24 * time.Hour,
 		Transports: []server.Plugin{
 			{Name: "memory", Options: map[string]string{"network": "n"}},
 		},

@@ -101,3 +101,16 @@ func lockDataPath(path string) (io.Closer, error) {
 	}
 	return lock, err
 }
+
+// removeUnused removes the lock of lockDataPath from a data path that has nothing else, and the path
+// too if it is new. A mistyped one may lie within that of a waiting node, which would take it for
+// data.
+func removeUnused(path string, isNew bool) {
+	entries, err := os.ReadDir(path)
+	if err == nil && len(entries) == 1 && entries[0].Name() == nodedir.PathLockName {
+		_ = os.Remove(filepath.Join(path, nodedir.PathLockName)) // the caller has an error to report
+	}
+	if isNew {
+		_ = os.Remove(path) // only if it is empty
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -156,6 +158,7 @@ func runInDataPath(c *cli.Context, env connect.Env, o Options) error {
 	} else if isOnline {
 		return runOnline(c, env, o, complete)
 	}
+	_, errBefore := os.Stat(path)
 	lock, err := lockDataPath(path)
 	if err != nil {
 		return err
@@ -163,9 +166,12 @@ func runInDataPath(c *cli.Context, env connect.Env, o Options) error {
 	defer lock.Close()
 	o.Config = complete
 	o.ID, o.Dir = 1, filepath.Join(path, "node1")
-	if err = runOffline(c, env, o); errors.Is(err, datadir.ErrSameName) {
-		return exit.Usagef("no node waits on the data path %s: start the nodes on all hosts, and "+
-			"repeat the command. Node 1 cannot be restored alone, because %w", path, err)
+	if err = runOffline(c, env, o); err != nil {
+		removeUnused(path, errors.Is(errBefore, fs.ErrNotExist))
+	}
+	if errors.Is(err, datadir.ErrSameName) {
+		return exit.Usagef("no node waits on the data path %s: start the nodes on all hosts, and give "+
+			"this command the same --data or --config as the node on this one", path)
 	}
 	return err
 }

@@ -187,6 +187,15 @@ func TestRestoreWithDiscoverySaysToRestoreNoOtherNode(t *testing.T) {
 	}
 }
 
+func TestFailedRestoreLeavesNothingInAMistypedDataPath(t *testing.T) {
+	parent := t.TempDir()
+	code, out := runLine(filepath.Join(t.TempDir(), "missing.tar"), "--discover", "127.0.0.1,127.0.0.2",
+		"--bind", "127.0.0.1", "--data", filepath.Join(parent, "node1"))
+	if left, err := os.ReadDir(parent); code == exit.OK || err != nil || len(left) > 0 {
+		t.Errorf("got code %d, %s, and the files %v, %v", code, out, left, err)
+	}
+}
+
 func TestInterruptedRestoreSaysHowToGoOn(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()

@@ -82,6 +82,9 @@ func (s *sorter) unknownFlag(name string) error {
 		return exit.Usagef("--%s does not apply to %s, which does not act on one machine of a "+
 			"cluster", name, cmp.Or(command, "this command"))
 	}
+	if name == "config" && command != "" {
+		return exit.Usagef("unknown flag --config of %s; name a node's file in RAFT_CONFIG", command)
+	}
 	text := "unknown flag --" + name
 	if command != "" {
 		text += " of " + command
