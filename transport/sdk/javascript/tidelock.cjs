@@ -28,6 +28,44 @@ __export(src_exports, {
 });
 module.exports = __toCommonJS(src_exports);
 
+// src/signals.ts
+var Stop = class {
+  constructor() {
+    this.aborted = false;
+    this.listeners = [];
+  }
+  abort() {
+    if (this.aborted)
+      return;
+    this.aborted = true;
+    for (const listener of this.listeners)
+      if (this.listeners.includes(listener))
+        listener();
+  }
+  addEventListener(_, listener) {
+    this.listeners = [...this.listeners, listener];
+  }
+  removeEventListener(_, listener) {
+    this.listeners = this.listeners.filter((other) => other !== listener);
+  }
+};
+var listeners = /* @__PURE__ */ new WeakMap();
+function onAbort(signal, listener) {
+  if (!signal)
+    return () => void 0;
+  if (signal instanceof Stop) {
+    signal.addEventListener("abort", listener);
+    return () => signal.removeEventListener("abort", listener);
+  }
+  const all = listeners.get(signal) ?? /* @__PURE__ */ new Set();
+  if (!listeners.has(signal)) {
+    listeners.set(signal, all);
+    signal.addEventListener("abort", () => all.forEach((each) => each()));
+  }
+  all.add(listener);
+  return () => all.delete(listener);
+}
+
 // src/texts.ts
 var historyIdIn = (message) => /the node has history ([0-9a-f]{16})/.exec(message)?.[1];
 var isOfPlainText = (message) => message.includes("wrong version number");
@@ -59,6 +97,9 @@ function randomId() {
     return crypto.getRandomValues(words).join("-");
   return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`;
 }
+var requestPrefix;
+var requests = 0;
+var requestId = () => `${requestPrefix ?? (requestPrefix = randomId())}-${++requests}`;
 var isUnreached = (error) => error?.cause?.syscall === "connect";
 var wasIdle = (error) => error?.wasIdle === true;
 function isUnsent(error) {
@@ -78,18 +119,6 @@ function sleep(seconds, signals) {
     const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : delayOf(seconds));
     const stops = signals.map((signal) => onAbort(signal, end));
   });
-}
-var listeners = /* @__PURE__ */ new WeakMap();
-function onAbort(signal, listener) {
-  if (!signal)
-    return () => void 0;
-  const all = listeners.get(signal) ?? /* @__PURE__ */ new Set();
-  if (!listeners.has(signal)) {
-    listeners.set(signal, all);
-    signal.addEventListener("abort", () => all.forEach((each) => each()));
-  }
-  all.add(listener);
-  return () => all.delete(listener);
 }
 function remedyFor(cause) {
   const code = String(cause?.code);
@@ -2487,7 +2516,7 @@ var Node = class {
       this.search = this.newSearch(this, request);
     if (!this.search)
       return this.transfer(request, signal, read);
-    const [search, limit, began] = [this.search, new AbortController(), now()];
+    const [search, limit, began] = [this.search, new Stop(), now()];
     const leave = () => limit.abort();
     const stop = onAbort(signal, () => {
       if (!search.hasEnded && now() - began > SILENT_SECONDS)
@@ -2501,10 +2530,10 @@ var Node = class {
       search.end();
       return read(reply);
     };
-    return this.transfer(request, limit.signal, hear).then((got) => {
+    return this.transfer(request, limit, hear).then((got) => {
       stop();
       search.remove(leave);
-      const hasMoved = limit.signal.aborted && !signal.aborted;
+      const hasMoved = limit.aborted && !signal.aborted;
       return got instanceof Problem ? got.with({ hasMoved }) : got;
     });
   }
@@ -2734,7 +2763,7 @@ function checkedName(name) {
 }
 var duration = (seconds) => `${Math.ceil(1e3 * seconds)}ms`;
 function headersFor(token, attempt) {
-  const headers = { "Raft-Timeout": duration(attempt), "X-Request-Id": randomId() };
+  const headers = { "Raft-Timeout": duration(attempt), "X-Request-Id": requestId() };
   if (token)
     headers.Authorization = `Bearer ${token}`;
   return headers;
@@ -3474,7 +3503,7 @@ var Trip = class {
     this.node = node;
     this.first = first;
     this.flights = [];
-    this.limit = new AbortController();
+    this.limit = new Stop();
     /** The caller of an attempt has left, so the response may go on after all have their answers. */
     this.isAbandoned = false;
     this.bytes = 0;
@@ -3838,8 +3867,7 @@ var Dispatcher = class {
     }
     const failure = (error) => lost(node.describe(machine.path), error);
     const [token, seconds] = [trip.isShared ? "" : first.token, this.secondsFor(trip)];
-    const { signal } = trip.limit;
-    const exchange = new Exchange(node, machine, token, seconds, signal, this.nodes.leaders);
+    const exchange = new Exchange(node, machine, token, seconds, trip.limit, this.nodes.leaders);
     if (!lane.isWaiting)
       this.slots.take(lane);
     const problem = await this.send(trip, exchange).catch(failure);

@@ -261,8 +261,7 @@ export class Dispatcher {
     }
     const failure = (error: unknown): Problem => lost(node.describe(machine.path), error);
     const [token, seconds] = [trip.isShared ? "" : first.token, this.secondsFor(trip)];
-    const { signal } = trip.limit;
-    const exchange = new Exchange(node, machine, token, seconds, signal, this.nodes.leaders);
+    const exchange = new Exchange(node, machine, token, seconds, trip.limit, this.nodes.leaders);
     if (!lane.isWaiting) this.slots.take(lane);
     const problem = await this.send(trip, exchange).catch(failure);
     if (!flights.every((flight) => flight.isAnswered)) {

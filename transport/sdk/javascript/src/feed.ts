@@ -5,7 +5,8 @@ import { userChanged } from "./caller.js";
 import { Refused } from "./errors.js";
 import type { Hub, Subscription } from "./hub.js";
 import type { Token } from "./options.js";
-import { now, onAbort, sleep } from "./platform.js";
+import { now, sleep } from "./platform.js";
+import { onAbort } from "./signals.js";
 import type { Starting, Starts } from "./starts.js";
 import { type Parsed, type Tokens, parse } from "./tokens.js";
 

@@ -9,7 +9,7 @@
 // ancestors.
 
 import type { Node } from "./nodes.js";
-import { onAbort } from "./platform.js";
+import { type Signal, onAbort } from "./signals.js";
 import { historyIdIn } from "./texts.js";
 
 const POLL_SECONDS = 1; // for which the choice waits for nodes that do not answer
@@ -65,7 +65,7 @@ export class Choice {
   }
 
   /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
-  async accepts(node: Node, signal: AbortSignal): Promise<boolean> {
+  async accepts(node: Node, signal: Signal): Promise<boolean> {
     const stated = node.history;
     if (!stated) return false;
     const isOwn = (): boolean => this.own?.id === stated.id;

@@ -5,7 +5,8 @@ import { Problem, problemOf } from "./answers.js";
 import { type Machine, trim } from "./machines.js";
 import { type Nodes, type Reply, headersFor } from "./nodes.js";
 import type { Settings } from "./options.js";
-import { now, onAbort } from "./platform.js";
+import { now } from "./platform.js";
+import { onAbort } from "./signals.js";
 import { hasClaims, loginOf, userOf, valuesOf } from "./users.js";
 
 const FRESH_SECONDS = 10; // for which an answer is used

@@ -6,8 +6,9 @@
 import type { Problem } from "./answers.js";
 import type { Machine } from "./machines.js";
 import type { Node, Nodes } from "./nodes.js";
-import { now, onAbort } from "./platform.js";
+import { now } from "./platform.js";
 import { SILENT_SECONDS } from "./search.js";
+import { onAbort } from "./signals.js";
 
 // The time between two questions to a node, while a leader is not found.
 const SILENT_ASK_SECONDS = 2; // if the node has not answered, or is down

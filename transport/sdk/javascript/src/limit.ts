@@ -2,7 +2,8 @@
 
 import { Problem } from "./answers.js";
 import { CANCELLED, type Outcome } from "./outcomes.js";
-import { delayOf, now, onAbort } from "./platform.js";
+import { delayOf, now } from "./platform.js";
+import { onAbort } from "./signals.js";
 
 const MAX_RESERVE_SECONDS = 5; // see Limit.holdEnd
 

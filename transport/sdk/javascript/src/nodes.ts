@@ -8,8 +8,9 @@ import { Leaders } from "./leaders.js";
 import type { Machine } from "./machines.js";
 import type { ClientOptions } from "./options.js";
 import { ofOwnFetch } from "./outcomes.js";
-import { delayOf, isUnreached, now, onAbort, randomId } from "./platform.js";
+import { delayOf, isUnreached, now, requestId } from "./platform.js";
 import { SILENT_SECONDS, Search } from "./search.js";
+import { type Signal, Stop, onAbort } from "./signals.js";
 import { LARGE_LENGTH, Uploads } from "./uploads.js";
 
 const RECHECK_SECONDS = 1; // between two probes of a node that is down
@@ -140,7 +141,7 @@ export class Node {
   }
 
   /** Probes a node that is down, if that is due. */
-  async recheck(signal: AbortSignal): Promise<void> {
+  async recheck(signal: Signal): Promise<void> {
     if (now() < this.recheckAt) return;
     this.recheckAt = Infinity;
     this.address?.host.refresh();
@@ -150,7 +151,7 @@ export class Node {
   }
 
   /** Learns its id and history. Resolves to whether it has answered. */
-  async identify(signal: AbortSignal): Promise<boolean> {
+  async identify(signal: Signal): Promise<boolean> {
     const [url, seconds] = [this.url.replace(/v1$/, "livez"), PROBE_SECONDS];
     const request = { method: "GET", url, machine: "", path: "", headers: {}, seconds };
     const isOfNode = await this.transfer(request, signal, async (reply) => {
@@ -162,7 +163,7 @@ export class Node {
   }
 
   /** Sends an empty batch, which a node refuses by itself. */
-  probe(signal: AbortSignal, changes?: Partial<Request>): Promise<Problem> {
+  probe(signal: Signal, changes?: Partial<Request>): Promise<Problem> {
     const [headers, seconds] = [headersFor("", PROBE_SECONDS), PROBE_SECONDS];
     const request = { method: "POST", machine: "", path: "/batch", body: "", headers, seconds };
     return this.transfer({ ...request, ...changes }, signal, problemOf);
@@ -171,7 +172,7 @@ export class Node {
   /** Sends a request that only a node of the client's cluster runs. */
   async send<T>(
     request: Request,
-    signal: AbortSignal,
+    signal: Signal,
     read: (reply: Reply) => Promise<T>,
     mayRepeat = true,
   ): Promise<T | Problem> {
@@ -200,14 +201,14 @@ export class Node {
   /** Ends the request if this node is quiet, and another answers. */
   private sendOrMove<T>(
     request: Request,
-    signal: AbortSignal,
+    signal: Signal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
     if (signal.aborted) return this.transfer(request, signal, read);
     this.address?.host.refresh();
     if (!this.search || this.search.hasEnded) this.search = this.newSearch(this, request);
     if (!this.search) return this.transfer(request, signal, read);
-    const [search, limit, began] = [this.search, new AbortController(), now()];
+    const [search, limit, began] = [this.search, new Stop(), now()];
     const leave = (): void => limit.abort();
     const stop = onAbort(signal, () => {
       // Otherwise callers with less patience than a search would stay with a silent node. This
@@ -222,10 +223,10 @@ export class Node {
       search.end();
       return read(reply);
     };
-    return this.transfer(request, limit.signal, hear).then((got) => {
+    return this.transfer(request, limit, hear).then((got) => {
       stop();
       search.remove(leave);
-      const hasMoved = limit.signal.aborted && !signal.aborted;
+      const hasMoved = limit.aborted && !signal.aborted;
       return got instanceof Problem ? got.with({ hasMoved }) : got;
     });
   }
@@ -233,7 +234,7 @@ export class Node {
   /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
   async transfer<T>(
     request: Request,
-    signal: AbortSignal,
+    signal: Signal,
     read: (reply: Reply) => Promise<T>,
   ): Promise<T | Problem> {
     const { method, machine, path, body, history, mayConnect } = request;
@@ -484,7 +485,7 @@ export const duration = (seconds: number): string => `${Math.ceil(1000 * seconds
 export type Reading = { read?: string; max_stale?: string; at_least?: number };
 
 export function headersFor(token: string, attempt: number): Fields {
-  const headers: Fields = { "Raft-Timeout": duration(attempt), "X-Request-Id": randomId() };
+  const headers: Fields = { "Raft-Timeout": duration(attempt), "X-Request-Id": requestId() };
   if (token) headers.Authorization = `Bearer ${token}`;
   return headers;
 }

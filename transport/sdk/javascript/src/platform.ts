@@ -1,5 +1,6 @@
 // What differs between browsers, Node and other runtimes.
 
+import { type Signal, onAbort } from "./signals.js";
 import { isOfPlainText } from "./texts.js";
 
 const host = globalThis as {
@@ -74,6 +75,12 @@ export function randomId(): string {
   return `${words.map(() => Math.random() * 2 ** 32).join("-")}-${Date.now()}`; // Node 18
 }
 
+let requestPrefix: string | undefined;
+let requests = 0;
+
+/** Returns an id by which a node's log names a request. It is cheaper than randomId. */
+export const requestId = (): string => `${(requestPrefix ??= randomId())}-${++requests}`;
+
 /** Reports whether an error says that an address has taken no connection. */
 export const isUnreached = (error: unknown): boolean =>
   (error as { cause?: { syscall?: unknown } } | undefined)?.cause?.syscall === "connect";
@@ -93,7 +100,7 @@ export function isUnsent(error: unknown): boolean {
 }
 
 /** Resolves after some seconds, or as soon as a signal is aborted. */
-export function sleep(seconds: number, signals: (AbortSignal | undefined)[]): Promise<void> {
+export function sleep(seconds: number, signals: (Signal | undefined)[]): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       clearTimeout(timer);
@@ -103,23 +110,6 @@ export function sleep(seconds: number, signals: (AbortSignal | undefined)[]): Pr
     const timer = setTimeout(end, signals.some((signal) => signal?.aborted) ? 0 : delayOf(seconds));
     const stops = signals.map((signal) => onAbort(signal, end));
   });
-}
-
-const listeners = new WeakMap<AbortSignal, Set<() => void>>();
-
-/**
- * Calls a function when a signal is aborted, until the result is called. It adds one listener to
- * a signal, because Node warns of a leak from the eleventh on.
- */
-export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
-  if (!signal) return () => undefined;
-  const all = listeners.get(signal) ?? new Set();
-  if (!listeners.has(signal)) {
-    listeners.set(signal, all);
-    signal.addEventListener("abort", () => all.forEach((each) => each()));
-  }
-  all.add(listener);
-  return () => all.delete(listener);
 }
 
 /** Returns the next step after an error of TLS, as the end of a message. */

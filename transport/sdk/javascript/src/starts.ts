@@ -1,6 +1,7 @@
 // Keeps commands back until the watches that were made before them have a position.
 
-import { delayOf, onAbort } from "./platform.js";
+import { delayOf } from "./platform.js";
+import { onAbort } from "./signals.js";
 
 const MAX_STARTING = 1024; // watches without a position; then the oldest is given up
 

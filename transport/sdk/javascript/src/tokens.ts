@@ -2,7 +2,8 @@ import { Problem } from "./answers.js";
 import type { Caller } from "./caller.js";
 import type { Identities } from "./identities.js";
 import type { Settings, Token } from "./options.js";
-import { delayOf, isBrowser, onAbort } from "./platform.js";
+import { delayOf, isBrowser } from "./platform.js";
+import { onAbort } from "./signals.js";
 import { loginOf, remembered, userOf } from "./users.js";
 
 // How often a page with streams asks its token function, which cannot announce a logout.

@@ -3,6 +3,7 @@
 import type { Answer } from "./answers.js";
 import { type Attempt, CALL_LENGTH, type Flight } from "./lanes.js";
 import type { Node } from "./nodes.js";
+import { Stop } from "./signals.js";
 import { userOf } from "./users.js";
 
 const MAX_SHARED_BYTES = 64 << 10;
@@ -13,7 +14,7 @@ const MAX_UTF8_BYTES = 3; // for one character of a string
 
 export class Trip {
   readonly flights: Flight[] = [];
-  readonly limit = new AbortController();
+  readonly limit = new Stop();
   /** The caller of an attempt has left, so the response may go on after all have their answers. */
   isAbandoned = false;
   private bytes = 0;

@@ -11,6 +11,7 @@ import type { Sequence } from "./order.js";
 import { ofBatch } from "./outcomes.js";
 import { type Moment, now } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
+import type { Signal } from "./signals.js";
 import { remembered } from "./users.js";
 import { decode, quote } from "./values.js";
 
@@ -127,7 +128,7 @@ export class Exchange {
     readonly machine: Machine,
     readonly token: string,
     private readonly attempt: number,
-    private readonly signal: AbortSignal,
+    private readonly signal: Signal,
     private readonly leaders: Leaders,
   ) {}
 

@@ -1,4 +1,5 @@
 import type { Node } from "./nodes.js";
+import { type Signal } from "./signals.js";
 export interface History {
     readonly id: string;
     /** The id of the one that it continues. */
@@ -27,7 +28,7 @@ export declare class Choice {
     /** Reports whether a node that has just answered would refuse the client's requests. */
     isStranger(node: Node): boolean;
     /** Asks all nodes after one has refused a request. Resolves to whether that node is right. */
-    accepts(node: Node, signal: AbortSignal): Promise<boolean>;
+    accepts(node: Node, signal: Signal): Promise<boolean>;
     private askAll;
     private conclude;
 }

@@ -6,6 +6,7 @@ import { Leaders } from "./leaders.js";
 import type { Machine } from "./machines.js";
 import type { ClientOptions } from "./options.js";
 import { Search } from "./search.js";
+import { type Signal } from "./signals.js";
 import { Uploads } from "./uploads.js";
 declare type Fields = Record<string, string>;
 export interface Request {
@@ -89,17 +90,17 @@ export declare class Node {
     markAlone(): void;
     markDown(): void;
     /** Probes a node that is down, if that is due. */
-    recheck(signal: AbortSignal): Promise<void>;
+    recheck(signal: Signal): Promise<void>;
     /** Learns its id and history. Resolves to whether it has answered. */
-    identify(signal: AbortSignal): Promise<boolean>;
+    identify(signal: Signal): Promise<boolean>;
     /** Sends an empty batch, which a node refuses by itself. */
-    probe(signal: AbortSignal, changes?: Partial<Request>): Promise<Problem>;
+    probe(signal: Signal, changes?: Partial<Request>): Promise<Problem>;
     /** Sends a request that only a node of the client's cluster runs. */
-    send<T>(request: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>, mayRepeat?: boolean): Promise<T | Problem>;
+    send<T>(request: Request, signal: Signal, read: (reply: Reply) => Promise<T>, mayRepeat?: boolean): Promise<T | Problem>;
     /** Ends the request if this node is quiet, and another answers. */
     private sendOrMove;
     /** Sends a request until the signal is aborted. Its errors, and those of read, are a Problem. */
-    transfer<T>(request: Request, signal: AbortSignal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
+    transfer<T>(request: Request, signal: Signal, read: (reply: Reply) => Promise<T>): Promise<T | Problem>;
     /** Records what a response says about the node. */
     private learn;
 }

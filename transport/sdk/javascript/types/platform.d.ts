@@ -1,3 +1,4 @@
+import { type Signal } from "./signals.js";
 /** The code of the error for a proxy that node:http cannot use. Node has the same. */
 export declare const BAD_PROXY = "ERR_PROXY_INVALID_CONFIG";
 /** It is Node, or a runtime that imitates Node. */
@@ -31,6 +32,8 @@ export declare const delayOf: (seconds: number) => number;
 export declare const afterCallbacks: (run: () => void) => void;
 /** Returns 128 random bits as text. */
 export declare function randomId(): string;
+/** Returns an id by which a node's log names a request. It is cheaper than randomId. */
+export declare const requestId: () => string;
 /** Reports whether an error says that an address has taken no connection. */
 export declare const isUnreached: (error: unknown) => boolean;
 /** Reports whether a request has failed on a connection that had been idle for long. */
@@ -38,12 +41,7 @@ export declare const wasIdle: (error: unknown) => boolean;
 /** Reports whether an error proves that no request has left. Browsers do not tell. */
 export declare function isUnsent(error: unknown): boolean;
 /** Resolves after some seconds, or as soon as a signal is aborted. */
-export declare function sleep(seconds: number, signals: (AbortSignal | undefined)[]): Promise<void>;
-/**
- * Calls a function when a signal is aborted, until the result is called. It adds one listener to
- * a signal, because Node warns of a leak from the eleventh on.
- */
-export declare function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void;
+export declare function sleep(seconds: number, signals: (Signal | undefined)[]): Promise<void>;
 /** Returns the next step after an error of TLS, as the end of a message. */
 export declare function remedyFor(cause: unknown): string;
 /**

@@ -1,11 +1,12 @@
 import type { Answer } from "./answers.js";
 import { type Attempt, type Flight } from "./lanes.js";
 import type { Node } from "./nodes.js";
+import { Stop } from "./signals.js";
 export declare class Trip {
     readonly node: Node;
     readonly first: Flight;
     readonly flights: Flight[];
-    readonly limit: AbortController;
+    readonly limit: Stop;
     /** The caller of an attempt has left, so the response may go on after all have their answers. */
     isAbandoned: boolean;
     private bytes;

@@ -7,6 +7,7 @@ import type { Node, Reading } from "./nodes.js";
 import type { Sequence } from "./order.js";
 import { type Moment } from "./platform.js";
 import { Session, type Ticket } from "./sessions.js";
+import type { Signal } from "./signals.js";
 /** The calls of one token in a request. They agree in their session. */
 export interface Part {
     readonly token: string;
@@ -72,7 +73,7 @@ export declare class Exchange {
     private readonly leaders;
     /** Of the last response. */
     origin: Origin;
-    constructor(node: Node, machine: Machine, token: string, attempt: number, signal: AbortSignal, leaders: Leaders);
+    constructor(node: Node, machine: Machine, token: string, attempt: number, signal: Signal, leaders: Leaders);
     /** Asks for an ordered session. */
     openSession(replaces: Session | undefined): Promise<Session | Problem>;
     /** Resolves to whether the node has answered. */
