@@ -192,9 +192,7 @@ func TestIgnoredFieldOfAWholeValueIsNotImported(t *testing.T) {
 	c := start(t, "testdata/records.lua")
 	c.input = "key,value.name,value.ssn\nz,Zed,secret\n"
 	for _, field := range []string{"value.ssn", "ssn"} {
-		c.run(exit.Failed, "import", "-", "--format=csv", "--command=save", "--ignore", field)
-		if !strings.Contains(c.log, "takes all of value; change that field in the file") {
-			t.Errorf("--ignore %s: got %q", field, c.log)
-		}
+		c.fails(exit.Failed, "takes all of value; change that field in the file",
+			"import", "-", "--format=csv", "--command=save", "--ignore", field)
 	}
 }
