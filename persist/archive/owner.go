@@ -105,8 +105,8 @@ func (s *Scheduler) checkOwner(ctx context.Context) error {
 	history := historyOf(&status)
 	hasWritten := slices.ContainsFunc(list, func(b Backup) bool { return b.History == history })
 	heir := name
-	if status.History == nil || status.History.After == 0 {
-		heir = "" // it began empty
+	if !continuesAnother(&status) {
+		heir = ""
 	}
 	isOwner := last.history == history || last.admits(heir, list) || last.number == 0 && hasWritten
 	if !isOwner && !hasWritten {
@@ -120,6 +120,13 @@ func (s *Scheduler) checkOwner(ctx context.Context) error {
 	isFinal := status.History != nil && status.History.ID != 0
 	s.shared.isAdmitted.Store(err == nil && isFinal)
 	return err
+}
+
+// continuesAnother reports whether the cluster of a node was restored or recovered. Every node
+// knows its term, but release 0.9 began no era.
+func continuesAnother(s *core.NodeStatus) bool {
+	g, _ := s.Group(core.DefaultGroup)
+	return g.Term.Era() > 0 || s.History != nil && s.History.After != 0
 }
 
 // admits reports whether a new history with a name may write to a bucket with these backups.

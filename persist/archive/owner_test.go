@@ -13,8 +13,10 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/archive"
 )
 
-// unrestored is a history that began empty, as the first one did.
-const unrestored = 9
+const (
+	unrestored  = 9  // a history that began empty, as the first one did
+	knownByTerm = 10 // a restored one, whose node does not know the one before
+)
 
 // writer is the only node of a history, under a name.
 type writer struct {
@@ -26,8 +28,11 @@ type writer struct {
 func (w writer) Status() core.NodeStatus {
 	s := w.member.Status()
 	s.History = &core.History{ID: w.history, After: w.history - 1}
-	if w.history == unrestored {
+	if w.history >= unrestored {
 		s.History.After = 0
+	}
+	if w.history == knownByTerm {
+		s.Groups[0].Term = s.Groups[0].Term.NextEra()
 	}
 	return s
 }
@@ -96,8 +101,10 @@ func TestOnlyASuccessorWritesToABucketWithBackups(t *testing.T) {
 func TestClusterThatBeganEmptySucceedsNone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newStore()
-		if !writes(t, b, 1, "a") || writes(t, b, unrestored, "a") || !writes(t, b, 2, "a") {
-			t.Error("want that only the first cluster and the restored one write")
+		for _, h := range []core.HistoryID{1, unrestored, 2, knownByTerm} {
+			if got, want := writes(t, b, h, "a"), h != unrestored; got != want {
+				t.Errorf("history %d: got writes %v, want %v", h, got, want)
+			}
 		}
 	})
 }

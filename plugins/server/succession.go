@@ -48,8 +48,9 @@ func (c Config) checkNoBackups(ctx context.Context) error {
 	if !errors.Is(archive.CheckSuccessor(ctx, c.Backup.Bucket, ""), archive.ErrTaken) {
 		return nil
 	}
-	return fmt.Errorf("%w: %s has its backups. If its nodes are lost, run tidelock restore with that "+
-		"URL; a new cluster needs another backup URL", ErrClusterExists, c.Backup.Bucket)
+	return fmt.Errorf("%w: %s has its backups, so it needs no init. If its nodes are lost, run "+
+		"tidelock restore with that URL; a new cluster needs another one",
+		ErrClusterExists, c.Backup.Bucket)
 }
 
 // successionName returns the archive.Writer.Name that the configuration asks for. Buckets store its

@@ -415,7 +415,7 @@ func TestWorkOfAnOldFieldIsNotTakenForNewWork(t *testing.T) {
 		"migrate = function() end, commands =", 1))
 	l := bookedWith(t, old, 12, 3)
 	l.wantDeploy(`begin it with { name = "start", since = 2 }`, 3, orderMaps, doubling)
-	l.wantDeploy("give since = 2 to the last entry whose work", 3, orderMaps,
+	l.wantDeploy("no since in the list reaches version 2", 3, orderMaps,
 		`{ name = "start", since = 1 }`, doubling)
 	l.wantDeploy("OK [triple]", 3, orderMaps, `{ name = "start", since = 1 }`, since(2, doubling),
 		tripling)
@@ -425,7 +425,8 @@ func TestWorkOfAnOldFieldIsNotTakenForNewWork(t *testing.T) {
 func TestConvertKeepsNullFields(t *testing.T) {
 	building := func(from string) string {
 		copied := fmt.Sprintf("function(o) return { n = o.n, fax = %s.fax } end", from)
-		return fmt.Sprintf(`{ name = "m", convert = { orders = %s }, revert = { orders = %[1]s } }`, copied)
+		return fmt.Sprintf(`{ name = "m", convert = { orders = %s }, revert = { orders = %[1]s } }`,
+			copied)
 	}
 	l := bookedWith(t, booked(1, orderMaps), NewestLanguage, 3)
 	l.expect(`["put",4,{"fax":null,"n":4}]`, "null")
@@ -433,6 +434,8 @@ func TestConvertKeepsNullFields(t *testing.T) {
 		"  copy the field from json.keep_nulls(row)", 2, orderMaps, building("o"))
 	l.wantDeploy("OK [m]", 2, orderMaps, building("json.keep_nulls(o)"))
 	l.wantValue(`json.encode(orders:get(4))`, `"{\"fax\":null,\"n\":4}"`)
+	l.wantDeploy("OK [fill]", 3, orderMaps, building("json.keep_nulls(o)"), `{ name = "fill",
+	  rollback = false, convert = { orders = function(o) o.fax = o.fax or "" return o end } }`)
 }
 
 func TestPlanReportsTheRowsThatDiscardsDeletes(t *testing.T) {

@@ -13,13 +13,14 @@ const Null = "\xc0"
 // tables are alike.
 type Rule struct {
 	Discards script.Discards
-	MayAdd   bool // new rows and fields
+	MayAdd   bool // new rows and fields, and values in place of null
 }
 
 // Loss returns the first difference between two stored values that r does not allow, or nil. name
 // is that of their collection. An empty value stands for nil.
 func (r Rule) Loss(name, was, now string) *script.Difference {
-	if was == now || was == "" && (r.MayAdd || now == Null) || r.Discards.Has(name) {
+	isFilled := was == "" || was == Null && now != ""
+	if was == now || was == "" && now == Null || isFilled && r.MayAdd || r.Discards.Has(name) {
 		return nil
 	}
 	if !isTable(was) || !isTable(now) {

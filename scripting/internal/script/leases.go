@@ -14,7 +14,7 @@ import (
 // So a change of the leader costs nothing for leases that are renewed in time, and a lease that is
 // not renewed ends within two periods of the election.
 //
-// A row from an earlier era does not get its period again; see core.Term.NextEra. It may have
+// A row from an earlier era does not get its period again; see core.Term.Era. It may have
 // expired in entries that a restore or a recovery has lost, and its holder must not get it back.
 
 // SetExpiry sets the time at which a row expires, in milliseconds, within an entry. With zero, the
@@ -53,7 +53,7 @@ func (s *Script) ExtendLease(space *state.Space, e *core.Entry, number int, key 
 	_, _ = r.Next() // what is stored has been checked
 	period, _ := r.Number()
 	term, _ := r.Number()
-	if began := core.Term(term); began == e.Term || began.NextEra() <= e.Term {
+	if began := core.Term(term); began == e.Term || began.Era() != e.Term.Era() {
 		return false
 	}
 	s.SetExpiry(space, e, number, key, min(e.Time/1e6+int64(period), 1<<53))

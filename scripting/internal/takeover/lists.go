@@ -160,9 +160,9 @@ func checkGap(earlier, later *script.Script) *core.Failure {
 	case earlier.Rules.Migrations:
 		return nil
 	case isListed && list[len(list)-1].Since == 0 && !slices.ContainsFunc(list, reaches):
-		return refuse(fmt.Sprintf("version %d runs, but the list has no since that high, so work that "+
-			"this data has had may run again", earlier.Version),
-			fmt.Sprintf("give since = %d to the last entry whose work it has had", earlier.Version))
+		return refuse(fmt.Sprintf("no since in the list reaches version %d, so its work may run again",
+			earlier.Version), fmt.Sprintf("give old work the since of the version that did it; if none "+
+			`is %d, add { name = "v%[1]d", since = %[1]d } after that work`, earlier.Version))
 	case !isListed && lo > hi && earlier.HasOldFields(): // their work may have moved into the list
 		return refuse(fmt.Sprintf("version %d is from before migrations, and the list does not say "+
 			"which work its migrate or convert has done", earlier.Version),

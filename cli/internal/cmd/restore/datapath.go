@@ -102,15 +102,25 @@ func lockDataPath(path string) (io.Closer, error) {
 	return lock, err
 }
 
-// removeUnused removes the lock of lockDataPath from a data path that has nothing else, and the path
-// too if it is new. A mistyped one may lie within that of a waiting node, which would take it for
-// data.
-func removeUnused(path string, isNew bool) {
-	entries, err := os.ReadDir(path)
-	if err == nil && len(entries) == 1 && entries[0].Name() == nodedir.PathLockName {
-		_ = os.Remove(filepath.Join(path, nodedir.PathLockName)) // the caller has an error to report
+// missingDirs returns a path and its parents as far as they do not exist, the innermost first.
+func missingDirs(path string) (dirs []string) {
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		dirs = append(dirs, path)
 	}
-	if isNew {
-		_ = os.Remove(path) // only if it is empty
+	return dirs
+}
+
+// removeUnused undoes lockDataPath, which has created some directories, if the data path has
+// nothing else. A mistyped one may lie within that of a waiting node, which would take it for data.
+func removeUnused(path string, created []string) {
+	entries, err := os.ReadDir(path)
+	if err != nil || len(entries) != 1 || entries[0].Name() != nodedir.PathLockName {
+		return
+	}
+	for _, name := range append([]string{filepath.Join(path, nodedir.PathLockName)}, created...) {
+		_ = os.Remove(name) // the caller has an error to report
 	}
 }

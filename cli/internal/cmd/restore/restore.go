@@ -8,8 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -158,7 +156,7 @@ func runInDataPath(c *cli.Context, env connect.Env, o Options) error {
 	} else if isOnline {
 		return runOnline(c, env, o, complete)
 	}
-	_, errBefore := os.Stat(path)
+	created := missingDirs(path)
 	lock, err := lockDataPath(path)
 	if err != nil {
 		return err
@@ -167,7 +165,7 @@ func runInDataPath(c *cli.Context, env connect.Env, o Options) error {
 	o.Config = complete
 	o.ID, o.Dir = 1, filepath.Join(path, "node1")
 	if err = runOffline(c, env, o); err != nil {
-		removeUnused(path, errors.Is(errBefore, fs.ErrNotExist))
+		removeUnused(path, created)
 	}
 	if errors.Is(err, datadir.ErrSameName) {
 		return exit.Usagef("no node waits on the data path %s: start the nodes on all hosts, and give "+

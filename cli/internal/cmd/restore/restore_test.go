@@ -189,8 +189,8 @@ func TestRestoreWithDiscoverySaysToRestoreNoOtherNode(t *testing.T) {
 
 func TestFailedRestoreLeavesNothingInAMistypedDataPath(t *testing.T) {
 	parent := t.TempDir()
-	code, out := runLine(filepath.Join(t.TempDir(), "missing.tar"), "--discover", "127.0.0.1,127.0.0.2",
-		"--bind", "127.0.0.1", "--data", filepath.Join(parent, "node1"))
+	code, out := runLine(filepath.Join(t.TempDir(), "missing.tar"), "--bind", "127.0.0.1",
+		"--discover", "127.0.0.1,127.0.0.2", "--data", filepath.Join(parent, "data", "node1"))
 	if left, err := os.ReadDir(parent); code == exit.OK || err != nil || len(left) > 0 {
 		t.Errorf("got code %d, %s, and the files %v, %v", code, out, left, err)
 	}

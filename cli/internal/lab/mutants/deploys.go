@@ -33,8 +33,8 @@ var deploys = []Mutant{
 		Name: "ledger: a push skips the unknown work of older versions",
 		File: "scripting/internal/takeover/lists.go", Package: ledgerSim,
 		Test: "TestDeploysAgainstAModel",
-		Old:  "earlier.Rules.Migrations || isListed:",
-		New:  "earlier.Rules.Migrations || isListed || true:",
+		Old:  "case isListed || lo > hi:",
+		New:  "case isListed || lo > hi || true:",
 	}, {
 		Name: "ledger: a push without a list skips versions",
 		File: "scripting/internal/takeover/lists.go", Package: "scripting/internal/behaviour",
