@@ -50,8 +50,8 @@ const renames = "p.mobile, p.phone = p.phone, nil"
 
 func TestRightConversionDiffersNowhereWheneverThePeriodBegins(t *testing.T) {
 	p := libraryTape(t)
-	const want = "[{convert loans 2 0 2 0 false [{days 0 0 2} {hours 2 0 0}] { 0 0 0}} " +
-		"{convert patrons 2 0 2 0 false [{phone 0 0 2} {mobile 2 0 0}] { 0 0 0}}]"
+	const want = "[{convert loans  2 0 2 0 false [{days 0 0 2} {hours 2 0 0}] { 0 0 0}} " +
+		"{convert patrons  2 0 2 0 false [{phone 0 0 2} {mobile 2 0 0}] { 0 0 0}}]"
 	for from := range core.Index(len(p.entries)) {
 		r := p.differs(p.renaming(renames, ""), from+1)
 		if got := fmt.Sprint(r.Writes); got != want || r.Refusal != "" {
@@ -83,8 +83,8 @@ func TestHarmfulConversionIsNotHidden(t *testing.T) {
 func TestWritesOfMigrateAreThoseAtTheEndOfThePeriod(t *testing.T) {
 	p := libraryTape(t)
 	r := p.differs(p.renaming(renames, `migrate = function() patrons:delete("c") end,`), 1)
-	const want = "[{migrate loans 1 0 0 1 false [] { 0 0 0}} " +
-		"{migrate patrons 1 0 0 1 false [] { 0 0 0}}]"
+	const want = "[{migrate loans  1 0 0 1 false [] { 0 0 0}} " +
+		"{migrate patrons  1 0 0 1 false [] { 0 0 0}}]"
 	if got := fmt.Sprint(r.Writes[2:]); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
