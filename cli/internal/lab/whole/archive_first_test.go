@@ -85,9 +85,9 @@ func TestAdvisedRestoreTakesTheArchivedLogOfItsOwnCluster(t *testing.T) {
 		"both":                            {1, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
+			dir, ofStranger := t.TempDir(), t.TempDir()
 			if c.hasStranger {
-				Run(t, Options{Seed: 77, Nodes: 3, Adjust: archivingTo(&dir)},
+				Run(t, Options{Seed: 77, Nodes: 3, Adjust: archivingTo(&ofStranger)},
 					func(_ *testing.T, stranger *Cluster) { stranger.Pass(30 * time.Second) })
 			}
 			withHosting(t, Options{Nodes: 5, Adjust: archivingTo(&dir)}, func(t *testing.T, h hosting) {
@@ -96,6 +96,9 @@ func TestAdvisedRestoreTakesTheArchivedLogOfItsOwnCluster(t *testing.T) {
 				other := h.outside(a)[0]
 				h.add(other, "a", 1)
 				h.Pass(30 * time.Second)
+				// Two clusters of release 0.9 could save to one URL, and recorded no owner.
+				h.Check(os.RemoveAll(ofStranger + "/owner"))
+				h.Check(os.CopyFS(dir, os.DirFS(ofStranger)))
 				for _, id := range survivors {
 					h.Host(id).Stop()
 				}
