@@ -62,8 +62,18 @@ func (r *Raft) handleElectionTimeout() {
 	self := r.peer(r.config.ID)
 	mayBeRemoved := self == nil || !self.counts || r.bootstrapsAgain(r.log.last)
 	if mayBeRemoved && !r.removed && r.term < maxTerm {
-		r.requestVotes(core.Message{Kind: core.MsgPreVote, Term: r.term + 1})
+		r.requestVotes(core.Message{Kind: core.MsgPreVote, Term: r.nextTerm()})
 	}
+}
+
+// nextTerm returns the term of the next campaign. The first leader after a restore begins an era.
+// The term must not jump earlier: a replica that was restored into the wrong group would depose its
+// leader.
+func (r *Raft) nextTerm() core.Term {
+	if last := r.log.last; last.Index != 0 && last.Index == r.config.RestoredIndex {
+		return max(r.term, last.Term.NextEra()) + 1
+	}
+	return r.term + 1
 }
 
 // becomePreCandidate asks the voters whether they would vote for this replica, before it raises its
@@ -74,7 +84,7 @@ func (r *Raft) becomePreCandidate() {
 	r.role, r.leader = PreCandidate, 0
 	r.resetVotes()
 	r.voteForSelf()
-	r.requestVotes(core.Message{Kind: core.MsgPreVote, Term: r.term + 1})
+	r.requestVotes(core.Message{Kind: core.MsgPreVote, Term: r.nextTerm()})
 	r.tallyPreVotes()
 }
 
@@ -88,7 +98,7 @@ func (r *Raft) becomeCandidate(force bool) {
 	r.resetElectionTimer()
 	r.failAllReads()
 	r.role, r.leader = Candidate, 0
-	r.beginTerm(r.term + 1)
+	r.beginTerm(r.nextTerm())
 	r.votedFor, r.amnesia = r.config.ID, false
 	r.resetVotes()
 	r.requestVotes(core.Message{Kind: core.MsgVote, Force: force})
@@ -160,7 +170,7 @@ func (r *Raft) recordVote(m core.Message) {
 // handlePreVoteReply counts a pre-vote (thesis §9.6). A grant has the prospective term, a rejection
 // the voter's own.
 func (r *Raft) handlePreVoteReply(m core.Message) {
-	if !m.Reject && m.Term != r.term+1 {
+	if !m.Reject && m.Term != r.nextTerm() {
 		return
 	}
 	r.recordVote(m)

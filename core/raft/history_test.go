@@ -113,3 +113,25 @@ func TestMessageWithACommitIndexNamesTheHistory(t *testing.T) {
 		t.Error("no message had a commit index")
 	}
 }
+
+func TestFirstLeaderAfterARestoreBeginsAnEra(t *testing.T) {
+	disk := raftscript.NewDisk(voters(1))
+	last := core.Entry{Position: core.Position{Term: 3, Index: 1}, Kind: core.EntryNoop}
+	err := disk.Write(core.Update{
+		Group: 1, Hard: core.HardState{Term: 3, Commit: 1}, Entries: []core.Entry{last},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []core.Term{1_000_001, 1_000_002} { // the second time after a restart
+		r, err := raft.New(raft.Config{ID: 1, Group: 1, RestoredIndex: 1}, disk.State(), disk)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Campaign()
+		settle(t, r, disk, new(raft.Output))
+		if got := disk.State().Last.Term; got != want {
+			t.Errorf("got term %d, want %d", got, want)
+		}
+	}
+}

@@ -116,7 +116,7 @@ func TestRedisCountsTheSubscribersOfAllServers(t *testing.T) {
 		two.want("unsubscribe a 0", "unsubscribe")
 		one := c.redis(c.Host(1).API)
 		one.want("2", "publish", "a", "x")
-		one.want("0", "eval", "return redis.call('publish', 'a', 'x')", "0")
+		one.want("2", "eval", "return redis.call('publish', 'a', 'x')", "0")
 		c.Host(3).Kill()
 		c.Pass(16 * time.Second)
 		one.want("1", "publish", "a", "x")

@@ -166,7 +166,7 @@ func (r *RestoreRequest) write(fsys vfs.FS, done *Restored) error {
 		err = r.load(snapshots, done)
 	}
 	if err == nil {
-		hard := core.HardState{Term: done.Meta.Term.NextEra(), Commit: done.Meta.Index}
+		hard := core.HardState{Term: done.Meta.Term, Commit: done.Meta.Index}
 		u := core.Update{Group: core.DefaultGroup, Install: &done.Meta, Hard: hard}
 		err = store.Write([]core.Update{u})
 	}
