@@ -203,7 +203,7 @@ func TestUsersCommandsNameMistakes(t *testing.T) {
 		"token create ann --expires=-1h":        "must not be negative",
 		"get x --user ann":                      "--user needs --password-file or RAFT_PASSWORD",
 		"get x --user ann --token-file missing": "--token-file excludes",
-		"get x --token-file missing":            "missing: no such file",
+		"get x --token-file missing":            "takes the name of a file: no such file",
 	} {
 		c.says(t, line, exit.Usage, text)
 	}

@@ -200,7 +200,14 @@ func TestScheduledBackupsInADirectory(t *testing.T) {
 	wantPrivate(t, dir)
 	restoreURL(t, url, exit.OK, "OK node=1")
 
-	awaitBackup(t, programs.Cluster(t, 1, "--backup", url+"?every=1s&keep=1"))
+	other := t.TempDir() // two clusters of release 0.9 could save to one URL, and recorded no owner
+	awaitBackup(t, programs.Cluster(t, 1, "--backup", "file://"+other+"?every=1s&keep=1"))
+	if err := os.RemoveAll(filepath.Join(other, "owner")); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.CopyFS(dir, os.DirFS(other)); err != nil {
+		t.Fatal(err)
+	}
 	restoreURL(t, url, exit.Usage, "has backups of 2 clusters")
 	restored := restoreURL(t, url+"/"+name, exit.OK, "OK node=1")
 	restored.Node(1).Restart(t)
