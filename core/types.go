@@ -52,7 +52,7 @@ const termsPerEra Term = 1_000_000
 // Era returns the number of the era of t, from zero.
 func (t Term) Era() uint64 { return uint64(t / termsPerEra) }
 
-// NextEra returns the first term of the era after that of t.
+// NextEra returns the first term of the era after the era of t.
 func (t Term) NextEra() Term { return Term(t.Era()+1) * termsPerEra }
 
 // Position is the term and the index of an entry. Two logs with an entry at the same position are

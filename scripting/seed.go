@@ -31,8 +31,8 @@ func EncodeSeed() []byte {
 	return data
 }
 
-// WithSeed returns a command that has a seed with another one, and any other command unchanged. It
-// is for tests and simulations, which have to be repeatable.
+// WithSeed replaces the seed of a command. It returns a command without a seed unchanged. It is
+// for tests and simulations, which have to be repeatable.
 func WithSeed(command []byte, seed Seed) []byte {
 	rest, libraries := names.CutLibraries(command)
 	name, a, ok := requests.OpenReserved(rest)

@@ -49,7 +49,7 @@ type owner struct {
 }
 
 // CheckSuccessor returns ErrTaken if a restored cluster with this Writer.Name may not write to a
-// bucket. A cluster that begins empty has no name here. Other errors are those of the bucket.
+// bucket. For an empty cluster, name is empty. Other errors are those of the bucket.
 func CheckSuccessor(ctx context.Context, bucket Bucket, name string) error {
 	list, err := List(ctx, bucket)
 	if err != nil {
@@ -104,11 +104,12 @@ func (s *Scheduler) checkOwner(ctx context.Context) error {
 	status, name := w.Status(), w.Name(ctx)
 	history := historyOf(&status)
 	hasWritten := slices.ContainsFunc(list, func(b Backup) bool { return b.History == history })
-	heir := name
+	claimed := name
 	if !continuesAnother(&status) {
-		heir = ""
+		claimed = ""
 	}
-	isOwner := last.history == history || last.admits(heir, list) || last.number == 0 && hasWritten
+	isUnrecorded := last.number == 0 && hasWritten
+	isOwner := last.history == history || last.admits(claimed, list) || isUnrecorded
 	if !isOwner && !hasWritten {
 		return fmt.Errorf("%s %w; give this cluster another backup URL, or, if the other one was lost, "+
 			"run tidelock restore on empty nodes", bucket, ErrTaken)
@@ -126,7 +127,8 @@ func (s *Scheduler) checkOwner(ctx context.Context) error {
 // knows its term, but release 0.9 began no era.
 func continuesAnother(s *core.NodeStatus) bool {
 	g, _ := s.Group(core.DefaultGroup)
-	return g.Term.Era() > 0 || s.History != nil && s.History.After != 0
+	knowsEarlier := s.History != nil && s.History.After != 0
+	return g.Term.Era() > 0 || knowsEarlier
 }
 
 // admits reports whether a new history with a name may write to a bucket with these backups.

@@ -19,8 +19,10 @@ type Rule struct {
 // Loss returns the first difference between two stored values that r does not allow, or nil. name
 // is that of their collection. An empty value stands for nil.
 func (r Rule) Loss(name, was, now string) *script.Difference {
-	isFilled := was == "" || was == Null && now != ""
-	if was == now || was == "" && now == Null || isFilled && r.MayAdd || r.Discards.Has(name) {
+	switch {
+	case was == now, r.Discards.Has(name):
+		return nil
+	case was == "" && now == Null, was == "" && r.MayAdd, was == Null && now != "" && r.MayAdd:
 		return nil
 	}
 	if !isTable(was) || !isTable(now) {

@@ -165,7 +165,7 @@ func (p *pass) count(mark int) {
 	}
 }
 
-// addWrites adds to the writes of a plan. Those of several migrations are counted apart.
+// addWrites adds to the writes of a plan. Each of several migrations has its own counts.
 func (p *pass) addWrites(w reserved.CollectionWrites) {
 	if len(p.applied())+len(p.reversed()) > 1 {
 		w.Migration = p.m.Name

@@ -125,6 +125,14 @@ func TestSecretsStayInAPrivateFile(t *testing.T) {
 	h.run("probe --endpoints x:1 --on-machine default", 0, "x:1")
 }
 
+func TestAddDoesNotRepeatATokenInPlaceOfItsFile(t *testing.T) {
+	got := newHost(t).run("context add a --endpoints a:1 --token-file t0ken", exit.Usage,
+		"--token-file takes the name of a file")
+	if strings.Contains(got, "t0ken") {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestAddChecksItsFlags(t *testing.T) {
 	h := newHost(t)
 	t.Chdir(t.TempDir())

@@ -143,7 +143,8 @@ func (s *settings) addDisk(config *server.Config) (err error) {
 		return err
 	}
 	config.RetainBytes, err = bytesOf(s.Context, "history-bytes")
-	if s.Duration("history") == 0 || config.RetainBytes == 0 && s.String("history-bytes") != "" {
+	hasNoRoom := config.RetainBytes == 0 && s.String("history-bytes") != ""
+	if s.Duration("history") == 0 || hasNoRoom {
 		config.Retain = -1 // zero is the default
 	} else if _, isSet := s.origins["history"]; isSet {
 		config.Retain = s.Duration("history")

@@ -114,7 +114,8 @@ func missingDirs(path string) (dirs []string) {
 }
 
 // removeUnused undoes lockDataPath, which has created some directories, if the data path has
-// nothing else. A mistyped one may lie within that of a waiting node, which would take it for data.
+// nothing else. A mistyped path may lie within the data path of a waiting node, and that node would
+// take the lock for data.
 func removeUnused(path string, created []string) {
 	entries, err := os.ReadDir(path)
 	if err != nil || len(entries) != 1 || entries[0].Name() != nodedir.PathLockName {

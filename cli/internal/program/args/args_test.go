@@ -83,6 +83,7 @@ func TestUnsortableWordsAreUsageErrors(t *testing.T) {
 			"before it if it is an argument"},
 		{"put x --target", "--target needs a value"},
 		{"put x --colour red", "unknown flag --colour of put; flags: --target"},
+		{"put x --config a", "unknown flag --config of put; name a node's file in RAFT_CONFIG"},
 		{"put x -6FIt", "unknown flag --6FIt of put; if it is an argument, put -- before it"},
 		{"--colour", "unknown flag --colour; flags: --version"},
 		{"cluster --target 3", "unknown flag --target of cluster"},
