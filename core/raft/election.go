@@ -70,10 +70,15 @@ func (r *Raft) handleElectionTimeout() {
 // The term must not jump earlier: a replica that was restored into the wrong group would depose its
 // leader.
 func (r *Raft) nextTerm() core.Term {
-	if last := r.log.last; last.Index != 0 && last.Index == r.config.RestoredIndex {
-		return max(r.term, last.Term.NextEra()) + 1
+	if r.endsWithBackup() {
+		return max(r.term, r.log.last.Term.NextEra()) + 1
 	}
 	return r.term + 1
+}
+
+// endsWithBackup reports whether the log has no entry after the backup that it was restored from.
+func (r *Raft) endsWithBackup() bool {
+	return r.config.RestoredIndex != 0 && r.log.last.Index == r.config.RestoredIndex
 }
 
 // becomePreCandidate asks the voters whether they would vote for this replica, before it raises its
@@ -153,6 +158,9 @@ func (r *Raft) tally(won func(*Raft)) {
 }
 
 // recordVote records the answer of a voter. Only its first answer in an election counts.
+//
+// A backup lacks the committed entry that has started a history. Voters that began without that
+// backup cannot tell, because its terms may be higher than theirs. So their votes do not count.
 func (r *Raft) recordVote(m core.Message) {
 	r.learnHistory(m.History())
 	p := r.peer(m.From)
@@ -162,7 +170,8 @@ func (r *Raft) recordVote(m core.Message) {
 	p.vote, p.disk, p.level = voteGranted, m.Disk(), m.FeatureLevel()
 	p.recordAPI(&m)
 	r.updateCounts(p)
-	if m.Reject || !r.voteCounts(r.membership(), p.member, p.disk) {
+	lacksHistory := r.history.ID != 0 && r.endsWithBackup()
+	if m.Reject || lacksHistory || !r.voteCounts(r.membership(), p.member, p.disk) {
 		p.vote = voteRejected
 	}
 }
