@@ -42,9 +42,11 @@ func (r *Raft) endsInLaterTerm(m *core.Message) bool {
 
 // continuesOtherLog reports whether the entry after the backup that this replica was restored from
 // shows that the leader has not begun with that backup, although the terms are equal by chance. The
-// first leader of a restored group starts a history there, unless a recovery came first.
+// first leader of a restored group starts a history there, unless a recovery came first or the
+// backup has none.
 func (r *Raft) continuesOtherLog(m *core.Message, next []core.Entry) bool {
 	at := r.config.RestoredIndex
-	return at != 0 && r.commit == at && m.History() != 0 && len(next) > 0 && next[0].Index == at+1 &&
+	awaitsHistory := at != 0 && r.commit == at && r.history.After != 0
+	return awaitsHistory && m.History() != 0 && len(next) > 0 && next[0].Index == at+1 &&
 		next[0].Kind != core.EntryMembership && core.DecodeHistory(next[0].Data).From != at
 }

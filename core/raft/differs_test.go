@@ -152,7 +152,9 @@ func TestFollowerWithOtherCommittedEntriesAnswersNoRead(t *testing.T) {
 	} {
 		config := raft.Config{ElectionTicks: 10, HeartbeatTicks: 1, NewHistory: 7}
 		a := replicaOf(t, 1, 2, 3, config)
-		config.RestoredIndex = c.restored
+		if c.restored != 0 {
+			config.RestoredIndex, config.History.After = c.restored, 3
+		}
 		b := replicaOf(t, 2, c.term, c.held, config)
 		propose := func(to *follower) {
 			if err := a.Propose([]core.Entry{command(100)}); err != nil {

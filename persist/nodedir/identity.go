@@ -56,7 +56,7 @@ type Identity struct {
 
 	// RestoredLevel is the feature level of the backup that the directory was made from.
 	RestoredLevel core.FeatureLevel `json:"restored_level,omitzero"`
-	// RestoredIndex is the last entry in that backup, if it has a history.
+	// RestoredIndex is the last entry in that backup.
 	RestoredIndex core.Index `json:"restored_index,omitzero"`
 
 	// CopyOf is the cluster whose directories this one was copied from, to run beside it.

@@ -138,9 +138,7 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
 		owner.After = done.History // the first leader begins the new history
 		owner.RestoredLevel, owner.Machine, owner.Forming = done.Level, done.plugin, r.IsForming
-		if done.History != 0 {
-			owner.RestoredIndex, owner.Earlier = done.Meta.Index, done.Earlier
-		}
+		owner.RestoredIndex, owner.Earlier = done.Meta.Index, done.Earlier
 		err = owner.Write(m.fs, r.Dir)
 	}
 	if err != nil {
