@@ -70,7 +70,7 @@ type Config struct {
 	// begins at that level if the voters that elect its first leader support it. Default:
 	// core.FeatureLevel2, which every backup with a history has had.
 	RestoredLevel core.FeatureLevel
-	// RestoredIndex is the last entry in that backup; zero: the log was not restored.
+	// RestoredIndex is the last entry in that backup; zero: none, or unknown.
 	RestoredIndex core.Index
 	// Epoch is core.Membership.Epoch of the first entry, if this replica begins the group. It needs
 	// Disk and core.LevelDirectory.

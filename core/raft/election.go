@@ -159,8 +159,9 @@ func (r *Raft) tally(won func(*Raft)) {
 
 // recordVote records the answer of a voter. Only its first answer in an election counts.
 //
-// A backup lacks the committed entry that has started a history. Voters that began without that
-// backup cannot tell, because its terms may be higher than theirs. So their votes do not count.
+// If the group has a history and this log still ends with its backup, the log lacks a committed
+// entry. Voters that began without the backup cannot tell, because its terms may be higher than
+// theirs. So no vote of a peer counts.
 func (r *Raft) recordVote(m core.Message) {
 	r.learnHistory(m.History())
 	p := r.peer(m.From)

@@ -56,7 +56,8 @@ type Identity struct {
 
 	// RestoredLevel is the feature level of the backup that the directory was made from.
 	RestoredLevel core.FeatureLevel `json:"restored_level,omitzero"`
-	// RestoredIndex is the last entry in that backup.
+	// RestoredIndex is the last entry in that backup. A recovery or a rejoin clears it, because
+	// the log may then be another one.
 	RestoredIndex core.Index `json:"restored_index,omitzero"`
 
 	// CopyOf is the cluster whose directories this one was copied from, to run beside it.

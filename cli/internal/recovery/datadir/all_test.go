@@ -81,6 +81,7 @@ func checkCluster(t *testing.T, dirs []string) core.HistoryID {
 		owner, _ := nodedir.ReadIdentity(vfs.OS(), dir)
 		runs, _ := nodedir.ReadRuns(vfs.OS(), dir)
 		if owner.History != (core.History{ID: all[0].History, After: 5, From: 6}) || owner.ID == 5 ||
+			owner.RestoredIndex != 0 ||
 			runs.Older.Node != 0 || runs.Disk != owner.Disk || runs.Heard[d.Node%3+1].Run != 0 {
 			t.Errorf("node %d: got %+v, %+v", d.Node, owner, runs)
 		}

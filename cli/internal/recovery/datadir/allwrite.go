@@ -158,7 +158,7 @@ func (p *allPlan) writeOwner(d *localDir) error {
 	owner := d.owner
 	owner.Cluster, owner.History = p.cluster, p.groups[0].history
 	owner.Disk, owner.Lost, owner.Removed = p.disk(core.DefaultGroup, owner.Node), false, false
-	owner.Forming = false
+	owner.Forming, owner.RestoredIndex = false, 0
 	if p.Copy != "" {
 		owner.CopyOf = core.ClusterIDOf(p.Nodes[0].Cluster)
 	}

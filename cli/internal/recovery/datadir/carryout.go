@@ -127,7 +127,7 @@ func (v *recovery) extendLog(s *Survivor, audit []byte, now time.Time) error {
 // survivors have no log any more and may have forgotten votes, so they become new disks.
 func (v *recovery) beginHistory(s *Survivor, audit []byte) error {
 	owner := s.owner
-	owner.Removed, owner.Forming = false, false
+	owner.Removed, owner.Forming, owner.RestoredIndex = false, false, 0
 	if owner.History.ID != 0 { // zero: an earlier attempt has done it
 		owner.History = owner.History.Next()
 	}

@@ -31,7 +31,9 @@ func survivorAmong(
 ) string {
 	t.Helper()
 	dir := t.TempDir()
-	owner := nodedir.Identity{Format: 1, Node: node, Cluster: cluster, Store: "wal", Forming: true}
+	owner := nodedir.Identity{
+		Format: 1, Node: node, Cluster: cluster, Store: "wal", Forming: true, RestoredIndex: 99,
+	}
 	if err := owner.Write(vfs.OS(), dir); err != nil {
 		t.Fatal(err)
 	}
@@ -234,8 +236,9 @@ func checkRecovered(t *testing.T, dir string, plan Recovery) {
 	if err != nil || len(rest) > 0 || membersText(members) != plan.After || entries[4].Time < 1<<62 {
 		t.Errorf("got %v, %v, time %d", members, err, entries[4].Time)
 	}
-	if owner, err := nodedir.ReadIdentity(vfs.OS(), dir); err != nil || owner.Forming {
-		t.Errorf("got %+v, %v, want a node that serves without three voters", owner, err)
+	owner, err := nodedir.ReadIdentity(vfs.OS(), dir)
+	if err != nil || owner.Forming || owner.RestoredIndex != 0 {
+		t.Errorf("got %+v, %v, want a node that is neither forming nor restored", owner, err)
 	}
 	told, err := os.ReadFile(filepath.Join(dir, nodedir.AuditName))
 	if err != nil || !strings.Contains(string(told), `"lost":[2,4,5]`) {

@@ -68,7 +68,7 @@ func Rejoin(dir string, stores Stores) (done Rejoined, err error) {
 	if err := cmp.Or(data.repairReplicas(dir, suffix), renewReplicas(dir)); err != nil {
 		return done, err
 	}
-	owner.Disk = nodedir.NewDisk()
+	owner.Disk, owner.RestoredIndex = nodedir.NewDisk(), 0
 	if !members.Placed {
 		owner.History, owner.Lost = core.History{}, true
 	}

@@ -61,7 +61,8 @@ func TestRejoinMakesANewDisk(t *testing.T) {
 		got, err := Rejoin(dir, nil)
 		owner, failed := nodedir.ReadIdentity(vfs.OS(), dir)
 		if err != nil || failed != nil || got.Disk == before.Disk || got.Disk != owner.Disk ||
-			owner.History != (core.History{}) || !owner.Lost || len(got.Aside) != c.aside {
+			owner.History != (core.History{}) || owner.RestoredIndex != 0 || !owner.Lost ||
+			len(got.Aside) != c.aside {
 			t.Fatalf("%s: got %+v, %v; %+v, %v", c.name, got, err, owner, failed)
 		}
 		runs, err := nodedir.ReadRuns(vfs.OS(), dir)
