@@ -22,7 +22,7 @@ import (
 func snapshotForTest(t *testing.T, node core.NodeID, entries, orders int) string {
 	t.Helper()
 	dir, owner := t.TempDir(), nodedir.NewIdentity(node, "c", "wal").WithReplicas()
-	owner.History.ID = 5
+	owner.History.ID, owner.RestoredIndex = 5, 99
 	runs := nodedir.Runs{Last: 9, Heard: map[core.NodeID]nodedir.PeerRun{node%3 + 1: {Run: 7}}}
 	runs.Older = core.OlderCopy{Node: node, Disk: owner.Disk, Witness: 3}
 	noError(t, errors.Join(owner.Write(vfs.OS(), dir), runs.Write(vfs.OS(), dir),

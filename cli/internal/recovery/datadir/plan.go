@@ -101,11 +101,14 @@ func (v *recovery) check(before core.Membership) error {
 		}
 		return 2*left > len(voters)
 	}
-	// Only its own host knows that the vote of a survivor does not count. A plan that was printed
-	// there is carried out on all hosts.
+	// Only its own host knows that the vote of a survivor does not count, and no host knows of how
+	// many that holds. So any such host prints a plan, which is then carried out on all hosts.
 	isSpread := len(v.Held) > 0
-	isAgreed := isSpread && v.RecoverRequest.Confirm == v.code()
-	if !isAgreed && majority(core.Voter) &&
+	lacksVote := slices.ContainsFunc(before.With(core.Voter), func(id core.NodeID) bool {
+		return !v.canVote(id, before)
+	})
+	isAllowed := isSpread && (lacksVote || v.RecoverRequest.Confirm == v.code())
+	if !isAllowed && majority(core.Voter) &&
 		(len(before.With(core.Outgoing)) == 0 || majority(core.Outgoing)) {
 		next := "start them"
 		if isSpread {
@@ -139,8 +142,10 @@ func (v *recovery) canVote(id core.NodeID, before core.Membership) bool {
 	if m, _ := before.Find(id); before.Placed && m.Disk != s.owner.Disk {
 		return false
 	}
-	// An empty log has no membership that names disks, so the test above cannot see a new one.
-	if s.Last.Index == 0 && v.best.Last.Index > 0 {
+	// Neither an empty log nor a restored backup has a membership that names disks, so the test above
+	// cannot see a new one.
+	isUnused := s.Last.Index == 0 || s.Last.Index == s.owner.RestoredIndex
+	if isUnused && s.Last.Before(v.best.Last) {
 		return false
 	}
 	return !s.hasLostEnd()

@@ -386,6 +386,22 @@ func TestHostOfAnEmptySurvivorMakesThePlan(t *testing.T) {
 	}
 }
 
+// TestAnyHostWithoutAVoteMakesThePlan: the survivors on other hosts may have no votes either.
+func TestAnyHostWithoutAVoteMakesThePlan(t *testing.T) {
+	const backup = 99 // the RestoredIndex of survivorForTest
+	for entries, isPlanned := range map[int]bool{0: true, backup: true, backup + 1: false} {
+		dir := survivorForTest(t, 2, "c", slices.Repeat([]core.Term{1}, entries)...)
+		at := core.Position{Term: 1, Index: 2}
+		plan, err := Recover(RecoverRequest{
+			Dirs: []string{dir}, Survivors: []core.NodeID{1, 2, 3, 4},
+			Held: map[core.NodeID]core.Position{1: {Term: 2, Index: 5}, 3: at, 4: at},
+		})
+		if (err == nil) != isPlanned || isPlanned && plan.Start != 1 {
+			t.Errorf("%d entries: got %+v, %v; want a plan: %v", entries, plan, err, isPlanned)
+		}
+	}
+}
+
 func TestSurvivorWithDiscoveryIsStartedAsUsual(t *testing.T) {
 	dir := survivorForTest(t, 3, "c", 1, 1)
 	if err := os.WriteFile(filepath.Join(dir, "..", nodedir.PathLockName), nil, 0o600); err != nil {
