@@ -7,6 +7,7 @@ import (
 	"crypto/subtle"
 	"encoding/hex"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -97,6 +98,12 @@ func TokenUser(secret string) string {
 		return ""
 	}
 	return rest[:max(0, strings.LastIndexByte(rest, '.'))]
+}
+
+// FindTokens returns the parts of a text that have the form of a token or of a JWT.
+func FindTokens(text string) []string {
+	const token, jwt = `tl\.\S+\.[A-Z2-7]{26}`, `eyJ[\w-]+\.[\w-]+\.[\w-]+`
+	return regexp.MustCompile(token+"|"+jwt).FindAllString(text, -1)
 }
 
 // HasToken reports whether a secret is a token of the user at a Unix time in nanoseconds.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/prose"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
@@ -20,24 +21,35 @@ func Report(w io.Writer, c *cli.Context, err error) {
 	if len(words) == 0 {
 		words = []string{c.App.Name}
 	}
-	report(w, words, err, invocationOf(c).isProse)
+	report(w, words, words, err, invocationOf(c).isProse)
 }
 
-// report prints the error of a sorted command line.
-func report(w io.Writer, line []string, err error, isProse bool) {
+// report prints the error of a sorted command line. words are those that were typed.
+func report(w io.Writer, line, words []string, err error, isProse bool) {
 	name, path := nameOf(line[0]), line[1:]
 	isFlag := func(word string) bool { return strings.HasPrefix(word, "-") }
 	if end := slices.IndexFunc(path, isFlag); end >= 0 {
 		path = path[:end]
 	}
+	var text strings.Builder
 	if isProse {
-		fmt.Fprint(w, prose.Of(err, prose.Context{}))
+		text.WriteString(prose.Of(err, prose.Context{}))
 	} else {
-		fmt.Fprintln(w, name+":", quote.Lines(err.Error()))
+		fmt.Fprintln(&text, name+":", quote.Lines(err.Error()))
 	}
 	if exit.Of(err) == exit.Usage {
-		quote.Fprintf(w, "Try: %s --help\n", strings.Join(append([]string{name}, path...), " "))
+		quote.Fprintf(&text, "Try: %s --help\n", strings.Join(append([]string{name}, path...), " "))
 	}
+	fmt.Fprint(w, withoutTokens(text.String(), words))
+}
+
+// withoutTokens hides the tokens that a text repeats from a command line. An error often quotes a
+// misplaced value, and ends up in a log.
+func withoutTokens(text string, words []string) string {
+	for _, token := range access.FindTokens(strings.Join(words, " ")) {
+		text = strings.ReplaceAll(text, token, "(a token)")
+	}
+	return text
 }
 
 // asksForJSON is WantsJSON for a command line that may be invalid.
