@@ -25,7 +25,7 @@ var (
 
 	// number matches a whole number with its unit, and older those that name an earlier version.
 	number = regexp.MustCompile(
-		`(?i)\b((language|level|version)s?\s+\d+|v?\d+(\.\d+)+( ?%| [µm]?s\b)?)`)
+		`(?i)\b((language|level|version)s?\s+\d+|v?\d+(\.\d+)+( ?%| ±| [µm]?s\b)?)`)
 	older = regexp.MustCompile(`(?i)^(levels?\s+\d+|\w+\s+([5-9]|1[01])|v?0\.[1-7](\.\d+)?)$`)
 )
 
@@ -176,7 +176,7 @@ func olderVersions(page string) (names []string) {
 // TestPagesForUsersDescribeThisRelease keeps what differs in earlier releases on two pages.
 func TestPagesForUsersDescribeThisRelease(t *testing.T) {
 	const sample = "Since 0.6, v0.3.1 and 0.1. Language\n6, level 2 or version 10, not version 2, " +
-		"0.1 s, 0.3 ms, 0.2%, 0.25, 10.1, 127.0.0.1 or `0.1`."
+		"0.1 s, 0.3 ms, 0.2%, 0.5 ±9%, 0.25, 10.1, 127.0.0.1 or `0.1`."
 	want := []string{"0.6", "v0.3.1", "0.1", "Language\n6", "level 2", "version 10"}
 	if got := olderVersions(sample); !slices.Equal(got, want) {
 		t.Fatalf("the sample names %q, want %q", got, want)
