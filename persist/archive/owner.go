@@ -49,7 +49,7 @@ type owner struct {
 }
 
 // CheckSuccessor returns ErrTaken if a restored cluster with this Writer.Name may not write to a
-// bucket. For an empty cluster, name is empty. Other errors are those of the bucket.
+// bucket. For an empty cluster, name is empty. Other errors come from the bucket.
 func CheckSuccessor(ctx context.Context, bucket Bucket, name string) error {
 	list, err := List(ctx, bucket)
 	if err != nil {

@@ -24,7 +24,7 @@ func Report(w io.Writer, c *cli.Context, err error) {
 	report(w, words, words, err, invocationOf(c).isProse)
 }
 
-// report prints the error of a sorted command line. words are those that were typed.
+// report prints the error of a sorted command line. words is the same line before sorting.
 func report(w io.Writer, line, words []string, err error, isProse bool) {
 	name, path := nameOf(line[0]), line[1:]
 	isFlag := func(word string) bool { return strings.HasPrefix(word, "-") }

@@ -101,13 +101,14 @@ func (v *recovery) check(before core.Membership) error {
 		}
 		return 2*left > len(voters)
 	}
-	// Only its own host knows that the vote of a survivor does not count, and no host knows of how
-	// many that holds. So any such host prints a plan, which is then carried out on all hosts.
+	// Only a survivor's own host knows that its vote does not count, so no host can count such
+	// survivors. The host of any one of them prints a plan, which is then carried out on all hosts.
 	isSpread := len(v.Held) > 0
 	lacksVote := slices.ContainsFunc(before.With(core.Voter), func(id core.NodeID) bool {
 		return !v.canVote(id, before)
 	})
-	isAllowed := isSpread && (lacksVote || v.RecoverRequest.Confirm == v.code())
+	mayBeNeeded := lacksVote || v.RecoverRequest.Confirm == v.code()
+	isAllowed := isSpread && mayBeNeeded
 	if !isAllowed && majority(core.Voter) &&
 		(len(before.With(core.Outgoing)) == 0 || majority(core.Outgoing)) {
 		next := "start them"
