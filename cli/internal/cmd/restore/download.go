@@ -46,6 +46,9 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 		return node.ExitError(err)
 	}
 	defer saved.Close()
+	if r.IsZero() && saved.URL == "" {
+		markDamaged(ctx, saved)
+	}
 	// The file of one machine is all that the user has asked for.
 	if err := checkComplete(saved); err != nil && saved.Words != "" && !o.isPartial {
 		return errPartial(err)
@@ -78,6 +81,18 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 	defer os.Remove(o.File)
 	saved.Close() // which frees its temporary files
 	return run(o, rest)
+}
+
+// markDamaged verifies the named machines in a file, and counts the damaged ones as lacking. Those
+// of other sources are left to machine restore, because each node would download and replay them.
+func markDamaged(ctx context.Context, file *resolve.Cluster) {
+	for i, m := range file.Machines {
+		b, err := m.Open(ctx)
+		if err == nil {
+			err = b.Close()
+		}
+		file.Machines[i].Lack = err
+	}
 }
 
 // copyToTemporary closes a backup, and returns the name of a temporary file with its content.

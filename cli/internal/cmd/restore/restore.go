@@ -43,7 +43,7 @@ type Options struct {
 	losesKeys bool // see machine.Choices
 
 	plugin    machineplugin.Choice // in place of Config.Machine, which has a default
-	isPartial bool                 // go on although the source lacks machines
+	isPartial bool                 // go on without missing or damaged machines
 	isOldGone bool                 // see goneFlag
 }
 
@@ -69,7 +69,7 @@ func NewIn(env connect.Env, adjust func(*server.Config)) *cli.Command {
 			Usage: "if the log's clock is ahead, reset it to the time of the backup",
 		}, &cli.BoolFlag{
 			Name: "partial", DisableDefaultText: true,
-			Usage: "go on although the backup lacks machines",
+			Usage: "go on although machines of the backup are missing or damaged",
 		}, machine.LoseKeysFlag("named machines"), &cli.BoolFlag{
 			Name: goneFlag, DisableDefaultText: true, Category: "identity and peers",
 			Usage: "take over the --backup URL of a cluster of another name, which will not run again",

@@ -210,7 +210,7 @@ func TestDamageInABackupCostsOneMachine(t *testing.T) {
 		o.says("123", "cluster snapshot save DIR/all.tar --all", "OK")
 		file := bytes.Replace(must(os.ReadFile(path)), []byte("precious"), []byte("previous"), 1)
 		y.Check(os.WriteFile(path, file, 0o600))
-		y.loseDisks([]core.NodeID{1, 2, 3}, path, "machine restore --all")
+		y.loseDisks([]core.NodeID{1, 2, 3}, path, "partial, and lacks a", "--partial")
 		o.says("123", "machine restore --all DIR/all.tar", `"corrupt","message":"1 of 4 machines`)
 		o.says("123", "query get k --on-machine shop", "(nil)")
 	})
