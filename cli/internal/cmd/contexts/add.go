@@ -19,6 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/access"
 )
 
 // namePattern matches the name of a context.
@@ -66,6 +67,10 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 	if !regexp.MustCompile(namePattern).MatchString(name) || name == connect.NoContext {
 		return nil, exit.Usagef("the name of a context has up to 64 letters, digits and ._@-, and is "+
 			"not %s; got %.80q", connect.NoContext, name)
+	}
+	if len(access.FindTokens(name)) > 0 {
+		return nil, exit.Usagef("the name of a context is printed, so it must not be a token; choose " +
+			"a name, and give the token with --token-stdin")
 	}
 	x, err := parse(c)
 	if err == nil && c.Bool("password-stdin") {

@@ -242,3 +242,12 @@ func TestClientFindsTheNodeOfItsHost(t *testing.T) {
 	h.run("context add a --endpoints a:1 --use", 0, "OK")
 	h.run("probe", 0, "[{0 a:1}]")
 }
+
+func TestATokenIsNoName(t *testing.T) {
+	const token = "tl.ada.ABCDEFGHIJKLMNOPQRSTUVW234"
+	h := newHost(t)
+	out := h.run("context add "+token+" --endpoints p:1", exit.Usage, "--token-stdin")
+	if out += h.run("context list", exit.OK, ""); strings.Contains(out, token) {
+		t.Errorf("the token is printed: %s", out)
+	}
+}
