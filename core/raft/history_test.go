@@ -139,17 +139,17 @@ func TestFirstLeaderAfterARestoreBeginsAnEra(t *testing.T) {
 // TestBackupDoesNotReplaceAGroupThatBeganWithoutIt: nodes 1 and 3 have begun a group. Node 2 comes
 // late, with a backup whose log is longer and has a higher term. It must not lead node 1.
 func TestBackupDoesNotReplaceAGroupThatBeganWithoutIt(t *testing.T) {
-	for _, history := range []core.HistoryID{0, 7} {
-		config := raft.Config{ElectionTicks: 10, HeartbeatTicks: 1, History: core.History{ID: history}}
+	for _, c := range []struct{ group, backup core.HistoryID }{{0, 0}, {0, 3}, {7, 0}, {7, 3}} {
+		config := raft.Config{ElectionTicks: 10, HeartbeatTicks: 1, History: core.History{ID: c.group}}
 		a := replicaOf(t, 1, 1, 4, config)
-		config.History, config.RestoredIndex = core.History{After: 3}, 39
+		config.History, config.RestoredIndex = core.History{After: c.backup}, 39
 		b := replicaOf(t, 2, 4, 38, config)
 		for range 100 {
 			b.Tick()
 			talk(t, a, b)
 		}
-		if leads, want := b.Role() == raft.Leader, history == 0; leads != want {
-			t.Errorf("beside history %v: node 2 leads: got %v, want %v", history, leads, want)
+		if leads, want := b.Role() == raft.Leader, c.group == 0; leads != want {
+			t.Errorf("histories %+v: node 2 leads: got %v, want %v", c, leads, want)
 		}
 	}
 }

@@ -29,6 +29,12 @@ var consensus = []Mutant{
 		New:  "return false",
 		Test: "TestTwoEmptyDisksBeginNothing", Package: "plugins/sim",
 	}, {
+		Name: "a restored replica leads a group that began without its backup",
+		File: "core/raft/election.go",
+		Old:  "lacksHistory := r.history.ID != 0 && r.endsWithBackup()",
+		New:  "lacksHistory := false",
+		Test: "TestBackupDoesNotReplaceAGroupThatBeganWithoutIt", Package: "core/raft",
+	}, {
 		Name: "a vote is not written to the disk", File: "core/raft/election.go",
 		Old: "r.amnesia = m.From, m.Candidate(), false\n\t\tr.staged.hardChanged = true\n",
 		New: "r.amnesia = m.From, m.Candidate(), false\n",
