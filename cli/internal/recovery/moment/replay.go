@@ -251,7 +251,7 @@ func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
 	for e, err := range core.EachEntry(p.At.Index+1, last+1, s.Entries) {
 		if err != nil {
 			r.unread = append(r.unread, p.At.Index+1)
-			s.endWith(p.At.Index, p.At.Time)
+			s.Last, s.Until = p.At.Index, p.At.Time
 			return r.isFinal(s, err), err
 		}
 		if r.moment.Before == 0 && e.Time > r.moment.At.UnixNano() {

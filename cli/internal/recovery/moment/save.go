@@ -44,7 +44,7 @@ func Save(ctx context.Context, w io.Writer, spans []Span, m Moment, o Options) (
 	defer r.Close() // nothing of it lasts
 	p, s := r.Player, r.span
 	saved := Saved{Meta: p.Describe(s.Meta), Digest: p.Digest(), Directory: p.Directory()}
-	saved.Until, saved.Bypassed = time.Unix(0, max(s.Until, p.At.Time)), r.failure
+	saved.Until, saved.Bypassed = time.Unix(0, s.Until), r.failure
 	if r.moment.Before != 0 && p.At.Index < s.Last {
 		saved.Until = time.Unix(0, max(s.timeOf(p.At.Index+1, 0)-1, p.At.Time))
 	}

@@ -47,11 +47,6 @@ func TestSaveGivesTheMomentOrTheCoveredRanges(t *testing.T) {
 		{gap, Moment{At: time.Unix(30, 1)}, 0, "(--before 21 to 31)"},
 		{[]Span{span(5, 30, 8), span(0, 30, 0)}, Moment{Before: 20}, 19, ""},
 		{[]Span{span(5, 30, 8), span(0, 30, 8)}, Moment{IsLatest: true}, 0, "(--before 2 to 8)"},
-		// The damaged entry may have the time of the one before it.
-		{[]Span{span(0, 30, 8)}, Moment{At: time.Unix(7, 0)}, 0, "to 1970-01-01T00:00:06.999999999Z"},
-		{[]Span{span(0, 30, 8)}, Moment{At: time.Unix(7, -1)}, 6, ""},
-		{[]Span{span(5, 30, 8), span(0, 30, 8)}, Moment{At: time.Unix(7, 0)}, 0, "06.999999999Z"},
-		{[]Span{span(5, 30, 6)}, Moment{At: time.Unix(5, 0)}, 0, "covered is --before 6 to 6"},
 	} {
 		saved, err := Save(t.Context(), io.Discard, c.spans, c.moment, unverified)
 		if saved.Meta.Snapshot.Index != c.want || (err == nil) != (c.refusal == "") ||

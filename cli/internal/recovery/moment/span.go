@@ -20,7 +20,7 @@ type Span struct {
 	// Last is the last entry, or the index of the base if none follows.
 	Last core.Index
 	// Until is a time in Unix ns such that no entry after Last is earlier. It is at least the time
-	// of Last, except after endWith.
+	// of Last.
 	Until int64
 	// Body opens the body of the base; nil: the base is the empty state.
 	Body func() (io.ReadCloser, error)
@@ -77,16 +77,12 @@ func (s *Span) timeOf(i core.Index, otherwise int64) int64 {
 
 // endBefore shortens the span to what precedes an entry that cannot be read.
 func (s *Span) endBefore(i core.Index) {
-	time := s.Meta.Snapshot.Time
-	if i-1 > s.Meta.Snapshot.Index {
-		time = s.timeOf(i-1, time)
+	base := s.Meta.Snapshot
+	s.Last, s.Until = i-1, base.Time
+	if s.Last > base.Index {
+		s.Until = s.timeOf(s.Last, base.Time)
 	}
-	s.endWith(i-1, time)
 }
-
-// endWith shortens the span to the last entry that can be read, which has a time. The next entry
-// may have the same time, so the span no longer covers it.
-func (s *Span) endWith(last core.Index, time int64) { s.Last, s.Until = last, time-1 }
 
 // Reach returns the last entry that follows an index in some spans without a gap, or that index.
 func Reach(spans []Span, from core.Index) core.Index {
@@ -143,11 +139,8 @@ func Covered(spans []Span) string {
 		all, texts = all[n:], []string{fmt.Sprintf("%d earlier ranges", n)}
 	}
 	for _, c := range all {
-		text := fmt.Sprintf("--before %d to %d", c.first+1, c.last+1)
-		if c.since <= c.until {
-			text = fmt.Sprintf("--at %s to %s (%s)", Format(c.since), Format(c.until), text)
-		}
-		texts = append(texts, text)
+		texts = append(texts, fmt.Sprintf("--at %s to %s (--before %d to %d)", Format(c.since),
+			Format(c.until), c.first+1, c.last+1))
 	}
 	return cmp.Or(strings.Join(texts, "; "), "nothing")
 }
