@@ -243,7 +243,7 @@ func TestClientFindsTheNodeOfItsHost(t *testing.T) {
 	h.run("probe", 0, "[{0 a:1}]")
 }
 
-func TestATokenIsNoName(t *testing.T) {
+func TestAddRefusesATokenAsTheName(t *testing.T) {
 	const token = "tl.ada.ABCDEFGHIJKLMNOPQRSTUVW234"
 	h := newHost(t)
 	out := h.run("context add "+token+" --endpoints p:1", exit.Usage, "--token-stdin")
