@@ -3,6 +3,10 @@ package whole
 import (
 	"fmt"
 	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,4 +50,58 @@ func TestArchivedLogSurvivesAnOutageAndTheLossOfAllDisks(t *testing.T) {
 		f.Pass(2 * time.Second)
 		o.says("123", "cluster why", "the restored cluster lacks 3 machines (idle, shop, then)")
 	})
+}
+
+// A lost entry may have the time of the one before it, so that time is refused. The command that
+// restore --before prints for the named machines must work all the same.
+func TestRestoreUpToABreakInTheArchivedLog(t *testing.T) {
+	for name, c := range map[string]struct {
+		spoil func(string) error
+		shop  string // the end of what can be listed gives the named machines their latest state
+	}{"gap": {os.Remove, "later"}, "damage": {flipLateByte, "kept"}} {
+		t.Run(name, func(t *testing.T) {
+			adjust, url := archiving(t, time.Hour)
+			pieces := strings.TrimPrefix(url, "file://") + "/log/*/*.log"
+			withFleet(t, 1, adjust, func(t *testing.T, f *fleet) {
+				o := operator{f.Cluster}
+				f.CreateMachine("shop", teller, 1)
+				f.Pass(11 * time.Second) // a round of the machines' backups
+				write := func(word string) (files []string) {
+					o.says("1", "call put k "+word+" --on-machine shop", "OK")
+					f.Pass(time.Millisecond)
+					o.says("1", "call put k "+word, "OK")
+					f.Pass(5 * time.Second)
+					return must(filepath.Glob(pieces))
+				}
+				write("early")
+				intact, files := write("kept"), write("lost")
+				write("later")
+				f.Host(1).Kill()
+				for _, path := range files {
+					if !slices.Contains(intact, path) {
+						f.Check(c.spoil(path))
+					}
+				}
+
+				query := "query get k --from " + url + " --at "
+				refusal := o.run("", query+"latest")
+				ends := regexp.MustCompile(`to (\S+) \(--before \d+ to (\d+)\)`).FindStringSubmatch(refusal)
+				if ends == nil {
+					t.Fatalf("got %s, want the covered range", refusal)
+				}
+				o.says("", query+ends[1], "early")
+				last := must(time.Parse(time.RFC3339Nano, ends[1])).Add(1)
+				o.says("", query+last.Format(time.RFC3339Nano), "covered is --at")
+
+				f.missesMachines = true
+				said := f.Restore([]core.NodeID{1}, url, "--before", ends[2])
+				f.Host(1).Start()
+				f.Pass(5 * time.Second)
+				advice := regexp.MustCompile(`machine restore --all \S+ --at \S+`).FindString(said)
+				o.says("1", advice, "OK restored=1")
+				o.says("1", "query get k", "kept")
+				o.says("1", "query get k --on-machine shop", c.shop)
+			})
+		})
+	}
 }

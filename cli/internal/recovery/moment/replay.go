@@ -135,7 +135,7 @@ func Open(ctx context.Context, spans []Span, m Moment, o Options) (*Replay, erro
 }
 
 func open(ctx context.Context, spans []Span, m Moment, o Options, memory *gauge) (*Replay, error) {
-	r := replay{ctx: ctx, options: o, moment: m, spans: slices.Clone(spans), memory: memory}
+	r := replay{ctx: ctx, options: o, moment: m, spans: withCuts(spans), memory: memory}
 	slices.SortStableFunc(r.spans, func(a, b Span) int { return byBase(b, a) })
 	if m.IsLatest { // never an earlier state in its place
 		r.moment = Moment{Before: Last(spans) + 1}
@@ -251,7 +251,7 @@ func (r *replay) try(p *Player, s *Span) (isDone bool, _ error) {
 	for e, err := range core.EachEntry(p.At.Index+1, last+1, s.Entries) {
 		if err != nil {
 			r.unread = append(r.unread, p.At.Index+1)
-			s.Last, s.Until = p.At.Index, p.At.Time
+			s.Last, s.Until, s.IsCut = p.At.Index, p.At.Time, true
 			return r.isFinal(s, err), err
 		}
 		if r.moment.Before == 0 && e.Time > r.moment.At.UnixNano() {

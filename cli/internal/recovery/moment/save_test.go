@@ -29,8 +29,23 @@ func span(base, last, damaged core.Index) Span {
 	return s
 }
 
+// together is a span in which entry 8 has the time of entry 7.
+func together(base, last core.Index) Span {
+	s := span(base, last, 0)
+	read := s.Entries
+	s.Entries = func(dst []core.Entry, lo, hi core.Index) ([]core.Entry, error) {
+		dst, err := read(dst, lo, hi)
+		if lo == 8 {
+			dst[len(dst)-1].Time = 7e9
+		}
+		return dst, err
+	}
+	return s
+}
+
 func TestSaveGivesTheMomentOrTheCoveredRanges(t *testing.T) {
-	gap := []Span{span(0, 10, 0), span(20, 30, 0)}
+	gap, cut := []Span{span(0, 10, 0), span(20, 30, 0)}, span(0, 30, 0)
+	cut.IsCut = true
 	for _, c := range []struct {
 		spans   []Span
 		moment  Moment
@@ -47,6 +62,18 @@ func TestSaveGivesTheMomentOrTheCoveredRanges(t *testing.T) {
 		{gap, Moment{At: time.Unix(30, 1)}, 0, "(--before 21 to 31)"},
 		{[]Span{span(5, 30, 8), span(0, 30, 0)}, Moment{Before: 20}, 19, ""},
 		{[]Span{span(5, 30, 8), span(0, 30, 8)}, Moment{IsLatest: true}, 0, "(--before 2 to 8)"},
+
+		// An entry that is lost may have the time of the one before it.
+		{gap, Moment{At: time.Unix(10, 0)}, 0, "to 1970-01-01T00:00:09.999999999Z (--before 2 to 11)"},
+		{gap, Moment{At: time.Unix(10, -1)}, 9, ""},
+		{gap, Moment{At: time.Unix(30, 0)}, 30, ""},
+		{[]Span{cut}, Moment{At: time.Unix(30, 0)}, 0, "29.999999999Z (--before 2 to 31)"},
+		{[]Span{cut}, Moment{Before: 31}, 30, ""},
+		{[]Span{span(0, 30, 8)}, Moment{At: time.Unix(7, 0)}, 0, "06.999999999Z"},
+		{[]Span{span(0, 30, 8)}, Moment{At: time.Unix(7, -1)}, 6, ""},
+		{[]Span{span(5, 30, 8), span(0, 30, 8)}, Moment{At: time.Unix(7, 0)}, 0, "06.999999999Z"},
+		{[]Span{span(5, 30, 6)}, Moment{At: time.Unix(5, 0)}, 0, "is --before 6 to 6 (of 1970"},
+		{[]Span{together(5, 7), together(0, 30)}, Moment{At: time.Unix(7, 0)}, 8, ""},
 	} {
 		saved, err := Save(t.Context(), io.Discard, c.spans, c.moment, unverified)
 		if saved.Meta.Snapshot.Index != c.want || (err == nil) != (c.refusal == "") ||

@@ -22,6 +22,9 @@ type Span struct {
 	// Until is a time in Unix ns such that no entry after Last is earlier. It is at least the time
 	// of Last.
 	Until int64
+	// IsCut says that the log is known to go on after Last. The next entry may have the time Until,
+	// so the span does not cover that time. It need not be set if another span ends later.
+	IsCut bool
 	// Body opens the body of the base; nil: the base is the empty state.
 	Body func() (io.ReadCloser, error)
 	// Convert, unless it is nil, changes the state of Body into that of the base.
@@ -56,7 +59,24 @@ func (s *Span) covers(m Moment) bool {
 	if m.Before != 0 {
 		return s.Meta.Snapshot.Index < m.Before && m.Before-1 <= s.Last && (m.Before > 1 || m.isBase)
 	}
-	return s.Last > 0 && m.At.UnixNano() <= s.Until && s.since() <= m.At.UnixNano()
+	return s.Last > 0 && m.At.UnixNano() <= s.until() && s.since() <= m.At.UnixNano()
+}
+
+// until returns the last time that the span covers.
+func (s *Span) until() int64 {
+	if s.IsCut {
+		return s.Until - 1
+	}
+	return s.Until
+}
+
+// withCuts returns a copy of some spans, with IsCut set for those that end before another.
+func withCuts(spans []Span) []Span {
+	spans, last := slices.Clone(spans), Last(spans)
+	for i := range spans {
+		spans[i].IsCut = spans[i].IsCut || spans[i].Last < last
+	}
+	return spans
 }
 
 // since returns the time of the first state. If that cannot be read, it returns the last time.
@@ -78,7 +98,7 @@ func (s *Span) timeOf(i core.Index, otherwise int64) int64 {
 // endBefore shortens the span to what precedes an entry that cannot be read.
 func (s *Span) endBefore(i core.Index) {
 	base := s.Meta.Snapshot
-	s.Last, s.Until = i-1, base.Time
+	s.Last, s.Until, s.IsCut = i-1, base.Time, true
 	if s.Last > base.Index {
 		s.Until = s.timeOf(s.Last, base.Time)
 	}
@@ -126,12 +146,12 @@ func Covered(spans []Span) string {
 		since, until int64
 	}
 	var all []covered
-	for _, s := range slices.SortedFunc(slices.Values(spans), byBase) {
+	for _, s := range slices.SortedFunc(slices.Values(withCuts(spans)), byBase) {
 		first := max(s.Meta.Snapshot.Index, 1)
 		if n := len(all); n > 0 && first <= all[n-1].last {
-			all[n-1].last, all[n-1].until = max(all[n-1].last, s.Last), max(all[n-1].until, s.Until)
+			all[n-1].last, all[n-1].until = max(all[n-1].last, s.Last), max(all[n-1].until, s.until())
 		} else if s.Last > 0 {
-			all = append(all, covered{first, s.Last, s.since(), s.Until})
+			all = append(all, covered{first, s.Last, s.since(), s.until()})
 		}
 	}
 	var texts []string
@@ -139,8 +159,12 @@ func Covered(spans []Span) string {
 		all, texts = all[n:], []string{fmt.Sprintf("%d earlier ranges", n)}
 	}
 	for _, c := range all {
-		texts = append(texts, fmt.Sprintf("--at %s to %s (--before %d to %d)", Format(c.since),
-			Format(c.until), c.first+1, c.last+1))
+		indexes := fmt.Sprintf("--before %d to %d", c.first+1, c.last+1)
+		text := fmt.Sprintf("--at %s to %s (%s)", Format(c.since), Format(c.until), indexes)
+		if c.until < c.since {
+			text = fmt.Sprintf("%s (of %s)", indexes, Format(c.since))
+		}
+		texts = append(texts, text)
 	}
 	return cmp.Or(strings.Join(texts, "; "), "nothing")
 }

@@ -41,6 +41,10 @@ func (o opener) replayDefault(
 	ctx context.Context, c *Cluster, r source.Request,
 ) (saved moment.Saved, err error) {
 	if o.OnlyNamed {
+		// restore --before prints such an --at. Later entries may have the same time, or be lost.
+		if o.Into.After != 0 && r.Names(ctx, source.Machine{History: o.Into.After}, o.Into.From) {
+			r.Moment = moment.Moment{Before: o.Into.From + 1}
+		}
 		saved, err = r.Save(ctx, io.Discard, source.Machine{}, reporting(o.Replay, o.Streams))
 		c.Default = machineOf(saved.Meta, nil)
 		if err == nil && saved.Meta.Name != "" {

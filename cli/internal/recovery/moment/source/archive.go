@@ -103,6 +103,9 @@ func (r Request) archivedSpans(
 	if err != nil {
 		return nil, err
 	}
+	for i := range spans {
+		spans[i].IsCut = c.Unreachable != nil
+	}
 	if r.IsLatest && c.Unreachable != nil {
 		return nil, moment.Unreplayable(r.Moment, c.Unreachable, spans)
 	}

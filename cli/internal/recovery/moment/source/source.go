@@ -82,6 +82,28 @@ func (r Request) Has(ctx context.Context, name string) (bool, error) {
 	return err == nil, ctx.Err()
 }
 
+// Names reports whether the --at of the request is the time of an entry of a machine, or is latest,
+// and the log that can be read ends with that entry.
+func (r Request) Names(ctx context.Context, m Machine, index core.Index) bool {
+	at := r.Moment
+	r.Moment = moment.Moment{Before: index + 1}
+	log, err := r.Open(ctx, m, moment.Options{})
+	if err != nil {
+		return false
+	}
+	defer log.Close()
+	if at.IsLatest {
+		return log.Committed == index
+	}
+	for _, s := range log.Spans {
+		if base := s.Meta.Snapshot; base.Index == index {
+			return base.Time == at.At.UnixNano()
+		}
+	}
+	e, err := log.Entry(ctx, index)
+	return err == nil && e.Time == at.At.UnixNano()
+}
+
 // Save writes the state of a machine at the moment as a backup file; see moment.Save.
 func (r Request) Save(
 	ctx context.Context, w io.Writer, m Machine, o moment.Options,

@@ -154,6 +154,10 @@ func (r Request) addTail(log *Log) error {
 		log.commit(last, entries[0].Time)
 	case r.IsLatest:
 		return RefuseTail(r.path, first, last)
+	default:
+		for i := range log.Spans {
+			log.Spans[i].IsCut = true
+		}
 	}
 	return nil
 }
