@@ -69,8 +69,13 @@ var edits = map[Op]func(c *Change, u *User, e *core.Entry) *core.Failure{
 	CreateToken: (*Change).createToken, RevokeToken: (*Change).revokeToken,
 }
 
-// Check returns an error if the change is malformed, or has a grant that allows nothing.
+// Check returns an error if the change is malformed, has a grant that allows nothing, or has a
+// token in place of a name. A user who has such a name can still be removed.
 func (c *Change) Check() error {
+	if c.Op != RemoveUser && len(FindTokens(c.User)) > 0 {
+		return errors.New("the name of a user is logged and listed, so it must not be a token; give " +
+			"the name")
+	}
 	if err := c.checkForm(); err != nil {
 		return err
 	}

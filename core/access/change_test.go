@@ -1,0 +1,28 @@
+package access
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTokenIsRefusedAsTheNameOfAUser(t *testing.T) {
+	secret, token := NewToken("ann", 0)
+	for _, c := range []Change{
+		{Op: AddUser, User: secret}, {Op: SetPassword, User: secret},
+		{Op: CreateToken, User: secret, Token: &token},
+	} {
+		err := c.Check()
+		if err == nil || !strings.Contains(err.Error(), "must not be a token") ||
+			strings.Contains(err.Error(), secret) {
+			t.Errorf("%s: got %v, want a refusal without the token", c.Op, err)
+		}
+		if err := c.checkForm(); err != nil {
+			t.Errorf("%s: got %v for an entry of an older log", c.Op, err)
+		}
+	}
+	for _, c := range []Change{{Op: RemoveUser, User: secret}, {Op: AddUser, User: "tl.ann.Lee"}} {
+		if err := c.Check(); err != nil {
+			t.Errorf("%s: %v", c.Op, err)
+		}
+	}
+}
