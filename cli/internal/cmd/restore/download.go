@@ -36,7 +36,7 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 		return exit.Usagef("all nodes must get the same state, but this --at would name another for " +
 			"each; use a time such as 2030-01-31T12:00:00Z, or --before INDEX")
 	}
-	if err := o.succeed(ctx, c, false); err != nil {
+	if err := o.checkURL(ctx, c, false); err != nil {
 		return err
 	}
 	saved, err := resolve.Open(ctx, o.Streams, o.File, r, resolve.Options{
@@ -52,6 +52,9 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 	// The file of one machine is all that the user has asked for.
 	if err := checkComplete(saved); err != nil && saved.Words != "" && !o.isPartial {
 		return errPartial(err)
+	}
+	if err := o.takeURL(ctx, c); err != nil {
+		return err
 	}
 	o.plugin.Name = cmp.Or(o.plugin.Name, saved.Plugin)
 	if o.isLocation() && r.IsZero() && len(c.Peers) > 0 {

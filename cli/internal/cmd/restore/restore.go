@@ -110,7 +110,7 @@ func action(c *cli.Context, env connect.Env, adjust func(*server.Config)) error 
 		return plan(c, local, plugin)
 	}
 	if config.Backup, err = node.Backup(c); err != nil && c.Bool(goneFlag) {
-		return err // otherwise only the nodes need the credentials; see succeed
+		return err // otherwise only the nodes need the credentials; see checkURL
 	}
 	o := Options{Streams: s, Config: config, File: c.Args().First(), JSON: local.JSON}
 	o.ResetTime, o.plugin, o.isPartial = c.Bool("reset-time"), plugin, c.Bool("partial")

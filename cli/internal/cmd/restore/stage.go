@@ -32,7 +32,7 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 	if rec.Asked, err = r.asked(); err != nil {
 		return err
 	}
-	if err := r.succeed(ctx, r.Config, true); err != nil { // else OpenRestore has refused
+	if err := r.checkURL(ctx, r.Config, true); err != nil { // else OpenRestore has refused
 		return err
 	}
 	c, err := r.open(ctx)
@@ -61,6 +61,9 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 	groups, err := r.copyNamed(ctx, c.Machines, copies, rec)
 	if err == nil {
 		err = r.writeFounder(rec, groups)
+	}
+	if err == nil {
+		err = r.takeURL(ctx, r.Config)
 	}
 	if err == nil {
 		err = os.Rename(copies, filepath.Dir(nodedir.RestoreRecord(dir)))

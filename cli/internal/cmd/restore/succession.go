@@ -17,17 +17,15 @@ const (
 	successionTime = 15 * time.Second
 )
 
-// succeed refuses a new cluster whose URL for backups belongs to another, or takes that URL over. c
-// is complete, and isListed is as for server.CheckSuccession. If the URL cannot be read, the nodes
-// make the same check before they write there.
-func (o Options) succeed(ctx context.Context, c server.Config, isListed bool) error {
+// checkURL refuses a new cluster whose URL for backups belongs to another. c is complete, and
+// isListed is as for server.CheckSuccession. If the URL cannot be read, the nodes make the same
+// check before they write there.
+func (o Options) checkURL(ctx context.Context, c server.Config, isListed bool) error {
 	switch {
 	case c.Backup == nil && o.isOldGone:
 		return exit.Usagef("--%s gives the URL of --backup to the new cluster, but none is set", goneFlag)
-	case c.Backup == nil:
+	case c.Backup == nil || o.isOldGone:
 		return nil
-	case o.isOldGone:
-		return server.Succeed(ctx, c)
 	}
 	limited, cancel := context.WithTimeout(ctx, successionTime)
 	defer cancel()
@@ -37,4 +35,13 @@ func (o Options) succeed(ctx context.Context, c server.Config, isListed bool) er
 			"again, add --%s", err, goneFlag)
 	}
 	return ctx.Err()
+}
+
+// takeURL takes the URL for backups over, if the user has asked for that. It comes after checkURL
+// and the checks of the source, whose refusals must change nothing.
+func (o Options) takeURL(ctx context.Context, c server.Config) error {
+	if !o.isOldGone {
+		return nil
+	}
+	return server.Succeed(ctx, c)
 }

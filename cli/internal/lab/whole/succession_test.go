@@ -51,6 +51,12 @@ func TestDrillLeavesTheBackupsOfProductionAlone(t *testing.T) {
 			}
 		}
 
+		line := fmt.Sprintf("restore %s --before 9999 --cluster drill --id 1 --data %s-2 --backup %[1]s "+
+			"--old-cluster-gone", l.url, data)
+		if code, got := runLocal(t, restore.New, strings.Fields(line)...); code != exit.Usage {
+			t.Errorf("got code %d, %s, want a refusal, which takes no URL over", code, got)
+		}
+
 		h.backupURL = "" // the restore has no URL, and the node gets that of production
 		l.loseDisks([]core.NodeID{1}, l.url, "OK node=1")
 		l.o.says("1", "machine restore --all "+l.url, "OK restored=1")
