@@ -113,6 +113,7 @@ func TestBackupSaysWhatItLacks(t *testing.T) {
 		}
 		y.loseDisks([]core.NodeID{1, 2, 3}, y.Dir+"/all.tar", "partial, and lacks "+lost, "--partial")
 		o.says("123", "machine restore --all DIR/all.tar", "1 of 4 machines were not restored ("+lost)
+		o.says("123", o.find("machine restore --all DIR/all.tar", `give it up: tidelock ([^"\n]*)`), "OK")
 		if d := y.Settle(); len(d.Groups) != 3 {
 			t.Errorf("got %s, want three machines", directory.Encode(d))
 		}
@@ -212,6 +213,7 @@ func TestDamageInABackupCostsOneMachine(t *testing.T) {
 		y.Check(os.WriteFile(path, file, 0o600))
 		y.loseDisks([]core.NodeID{1, 2, 3}, path, "partial, and lacks a", "--partial")
 		o.says("123", "machine restore --all DIR/all.tar", `"corrupt","message":"1 of 4 machines`)
+		o.says("123", "machine restore --all DIR/all.tar", "machine drop a --unrestored --confirm a")
 		o.says("123", "query get k --on-machine shop", "(nil)")
 	})
 }

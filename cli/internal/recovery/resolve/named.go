@@ -88,7 +88,7 @@ func (l lister) machine(ctx context.Context, g *directory.Group) (Machine, error
 	m.open = func(ctx context.Context) (*Backup, error) {
 		b, err := l.openNamed(ctx, r, of)
 		if errors.Is(err, backupurl.ErrNoBackup) && isJustCreated {
-			err = fmt.Errorf("%w: the machine was created at %s, and nothing of it was saved yet; a "+
+			err = fmt.Errorf("%w: the machine was created at %s, so it may not have been saved yet; a "+
 				"restore of the cluster without it needs --partial", err, clock(g.Changed))
 		}
 		if err != nil || substitute == "" {
