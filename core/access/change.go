@@ -70,9 +70,9 @@ var edits = map[Op]func(c *Change, u *User, e *core.Entry) *core.Failure{
 }
 
 // Check returns an error if the change is malformed, has a grant that allows nothing, or has a
-// token in place of a name. A user who has such a name can still be removed.
+// token in place of a name.
 func (c *Change) Check() error {
-	if c.Op != RemoveUser && len(FindTokens(c.User)) > 0 {
+	if len(FindTokens(c.User)) > 0 {
 		return errors.New("the name of a user is logged and listed, so it must not be a token; give " +
 			"the name")
 	}

@@ -8,7 +8,7 @@ import (
 func TestTokenIsRefusedAsTheNameOfAUser(t *testing.T) {
 	secret, token := NewToken("ann", 0)
 	for _, c := range []Change{
-		{Op: AddUser, User: secret}, {Op: SetPassword, User: secret},
+		{Op: AddUser, User: secret}, {Op: SetPassword, User: secret}, {Op: RemoveUser, User: secret},
 		{Op: CreateToken, User: secret, Token: &token},
 	} {
 		err := c.Check()
@@ -20,9 +20,9 @@ func TestTokenIsRefusedAsTheNameOfAUser(t *testing.T) {
 			t.Errorf("%s: got %v for an entry of an older log", c.Op, err)
 		}
 	}
-	for _, c := range []Change{{Op: RemoveUser, User: secret}, {Op: AddUser, User: "tl.ann.Lee"}} {
-		if err := c.Check(); err != nil {
-			t.Errorf("%s: %v", c.Op, err)
+	for _, name := range []string{"tl.ann.Lee", "audreyJones.ops.eu"} {
+		if err := (&Change{Op: AddUser, User: name}).Check(); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
