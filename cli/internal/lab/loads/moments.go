@@ -77,7 +77,7 @@ func (l *momentLoad) start(w *whole.World) whole.Load {
 	return whole.Load{Tell: clients.Tell, Finish: func() []rules.Verdict {
 		for range 2 {
 			name, err := l.restore(w, whole.Pick(w, l.seen...), false)
-			isLost := err != nil && strings.Contains(err.Error(), "covered is --at") // with a disk
+			isLost := err != nil && strings.Contains(err.Error(), "covered is --") // with a disk
 			l.judge(w).Holds("after faults", err == nil || isLost, "%v", err)
 			dropCaller(w, name)
 		}
@@ -98,7 +98,7 @@ func (l *momentLoad) finishArchive(w *whole.World) {
 	for i, had := range append(earlier, l.seen[len(l.seen)-1]) {
 		name, err := l.restore(w, had, true)
 		text := strings.ToLower(fmt.Sprint(err))
-		isRefused := i < len(earlier) && strings.Contains(text, "covered is --at") ||
+		isRefused := i < len(earlier) && strings.Contains(text, "covered is --") ||
 			strings.Contains(text, "recovered one counts as new")
 		l.judge(w).Holds("from the archive", err == nil || isRefused, "%v", err)
 		dropCaller(w, name)

@@ -57,10 +57,15 @@ func TestArchivedLogSurvivesAnOutageAndTheLossOfAllDisks(t *testing.T) {
 func TestRestoreUpToABreakInTheArchivedLog(t *testing.T) {
 	for name, c := range map[string]struct {
 		spoil func(string) error
-		shop  string // the end of what can be listed gives the named machines their latest state
-	}{"gap": {os.Remove, "later"}, "damage": {flipLateByte, "kept"}} {
+		lasts time.Duration // after the writes
+		shop  string
+	}{
+		"gap": {os.Remove, 0, "later"}, "damage": {flipLateByte, 0, "later"},
+		"gap before a backup":    {os.Remove, time.Minute, "kept"},
+		"damage before a backup": {flipLateByte, time.Minute, "kept"},
+	} {
 		t.Run(name, func(t *testing.T) {
-			adjust, url := archiving(t, time.Hour)
+			adjust, url := archiving(t, time.Minute)
 			pieces := strings.TrimPrefix(url, "file://") + "/log/*/*.log"
 			withFleet(t, 1, adjust, func(t *testing.T, f *fleet) {
 				o := operator{f.Cluster}
@@ -75,7 +80,9 @@ func TestRestoreUpToABreakInTheArchivedLog(t *testing.T) {
 				}
 				write("early")
 				intact, files := write("kept"), write("lost")
+				inBreak := time.Now().Add(-time.Second).UTC().Format(time.RFC3339Nano)
 				write("later")
+				f.Pass(c.lasts)
 				f.Host(1).Kill()
 				for _, path := range files {
 					if !slices.Contains(intact, path) {
@@ -84,7 +91,7 @@ func TestRestoreUpToABreakInTheArchivedLog(t *testing.T) {
 				}
 
 				query := "query get k --from " + url + " --at "
-				refusal := o.run("", query+"latest")
+				refusal := o.run("", query+inBreak)
 				ends := regexp.MustCompile(`to (\S+) \(--before \d+ to (\d+)\)`).FindStringSubmatch(refusal)
 				if ends == nil {
 					t.Fatalf("got %s, want the covered range", refusal)

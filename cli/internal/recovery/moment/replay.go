@@ -192,6 +192,21 @@ func Last(spans []Span) (last core.Index) {
 	return last
 }
 
+// IsLastState reports whether some spans have no state after an entry: they end with it, or the
+// next entry is damaged and no snapshot follows.
+func IsLastState(ctx context.Context, spans []Span, index core.Index) bool {
+	if Last(spans) <= index {
+		return true
+	}
+	if slices.ContainsFunc(spans, func(s Span) bool { return s.Meta.Snapshot.Index > index }) {
+		return false
+	}
+	for _, err := range Entries(ctx, spans, index+1, index+1) {
+		return errors.Is(err, core.ErrCorrupt)
+	}
+	return false
+}
+
 // Entries returns the entries lo to hi, both included. Each comes from any span that can read it.
 // The span that has read last is asked first, because another may be of a node that is down. The
 // sequence ends after an error.

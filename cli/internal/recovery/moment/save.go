@@ -18,7 +18,7 @@ type Saved struct {
 	Digest    uint64               // as a replica has reported it at that index
 	Until     time.Time            // for Moment.Before: the last time at which this was the state
 	Proof     core.Index           // where the digest was verified, from the state on; zero: nowhere
-	IsLatest  bool                 // the source has no later entry
+	IsLatest  bool                 // the source has no later state
 	Directory *directory.Directory // the other machines, if this is the default one
 	Bypassed  error                // why a newer span could not be read; nil: none has failed
 }
@@ -49,7 +49,7 @@ func Save(ctx context.Context, w io.Writer, spans []Span, m Moment, o Options) (
 		saved.Until = time.Unix(0, max(s.timeOf(p.At.Index+1, 0)-1, p.At.Time))
 	}
 	saved.Meta.Taken = min(p.At.Time, time.Now().UnixNano())
-	saved.IsLatest = Last(r.spans) <= p.At.Index
+	saved.IsLatest = IsLastState(ctx, r.spans, p.At.Index)
 	if err = p.WriteBackup(w, saved.Meta); err == nil {
 		err = r.Verify(nil)
 	}

@@ -2,6 +2,7 @@ package resolve
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -42,7 +43,7 @@ func (o opener) replayDefault(
 ) (saved moment.Saved, err error) {
 	if o.OnlyNamed {
 		// restore --before prints such an --at. Later entries may have the same time, or be lost.
-		if o.Into.After != 0 && r.Names(ctx, source.Machine{History: o.Into.After}, o.Into.From) {
+		if o.Into.After != 0 && r.IsAt(ctx, source.Machine{History: o.Into.After}, o.Into.From) {
 			r.Moment = moment.Moment{Before: o.Into.From + 1}
 		}
 		saved, err = r.Save(ctx, io.Discard, source.Machine{}, reporting(o.Replay, o.Streams))
@@ -74,6 +75,10 @@ func (o opener) addNamed(
 ) error {
 	if r.Before != 0 && saved.IsLatest && r.IsURL() { // the others may have gone on for long
 		r.Moment = moment.Moment{IsLatest: true}
+		if len(saved.Directory.Machines()) > 0 {
+			fmt.Fprintln(o.Err, "the archive has no later state of machine default, so the named "+
+				"machines get their latest state")
+		}
 	} else if r.Before != 0 { // each machine has its own indexes
 		r.Moment = moment.Moment{At: saved.Until}
 	}

@@ -179,7 +179,7 @@ func openRunning(ctx context.Context, o connect.Options, machine string) (*Log, 
 		own, err := spansOf(trimming{log, all}, meta, idleAt)
 		for i := range own {
 			own[i].Report = moment.Report{Index: g.AppliedIndex, Time: g.AppliedTime, Size: g.Size}
-			own[i].Present = present
+			own[i].Present, own[i].IsCut = present, g.CommitIndex < g.LastIndex
 		}
 		if d := digestIn(s); n == 0 && len(own) > 0 && d.Sum != 0 { // a follower may have diverged
 			own[0].Digests = []moment.Digest{d}

@@ -82,9 +82,9 @@ func (r Request) Has(ctx context.Context, name string) (bool, error) {
 	return err == nil, ctx.Err()
 }
 
-// Names reports whether the --at of the request is the time of an entry of a machine, or is latest,
-// and the log that can be read ends with that entry.
-func (r Request) Names(ctx context.Context, m Machine, index core.Index) bool {
+// IsAt reports whether the --at of the request is the time of an entry of a machine. For latest, it
+// reports whether the state after that entry is the last one.
+func (r Request) IsAt(ctx context.Context, m Machine, index core.Index) bool {
 	at := r.Moment
 	r.Moment = moment.Moment{Before: index + 1}
 	log, err := r.Open(ctx, m, moment.Options{})
@@ -93,7 +93,7 @@ func (r Request) Names(ctx context.Context, m Machine, index core.Index) bool {
 	}
 	defer log.Close()
 	if at.IsLatest {
-		return log.Committed == index
+		return index <= log.Committed && moment.IsLastState(ctx, log.Spans, index)
 	}
 	for _, s := range log.Spans {
 		if base := s.Meta.Snapshot; base.Index == index {
