@@ -306,10 +306,9 @@ func (r *restorer) begin(ctx context.Context, m resolve.Machine) (*forming, erro
 			r.commandFor(m))
 	}
 	file, err := m.Open(ctx)
-	isLost := m.Lack != nil || errors.Is(err, core.ErrCorrupt) || errors.Is(err, backupurl.ErrNoBackup)
-	if isLost && r.initial.Awaited(m.Name) != nil {
-		return nil, fmt.Errorf("%w. Restore it from another backup or moment, or give it up: tidelock "+
-			"machine drop %s --unrestored --confirm %[2]s", err, m.Name)
+	if (m.Lack != nil || errors.Is(err, core.ErrCorrupt)) && r.initial.Awaited(m.Name) != nil {
+		return nil, fmt.Errorf("%w. Use tidelock machine restore with another backup or moment, or give "+
+			"it up: tidelock machine drop %s --unrestored --confirm %[2]s", err, m.Name)
 	} else if err != nil {
 		return nil, err
 	}

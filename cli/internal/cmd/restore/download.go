@@ -29,7 +29,7 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 	case err != nil:
 		return node.ExitError(err)
 	case isFile && absent != nil:
-		return run(o, others{}) // which reports it, after any invalid flag
+		return run(ctx, o, others{}) // which reports it, after any invalid flag
 	case o.ResetTime && !r.IsZero():
 		return errResetsMoment()
 	case len(c.Peers) > 0 && (r.IsRelative || r.IsLatest && !r.IsURL()):
@@ -53,9 +53,6 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 	if err := checkComplete(saved); err != nil && saved.Words != "" && !o.isPartial {
 		return errPartial(err)
 	}
-	if err := o.takeURL(ctx, c); err != nil {
-		return err
-	}
 	o.plugin.Name = cmp.Or(o.plugin.Name, saved.Plugin)
 	if o.isLocation() && r.IsZero() && len(c.Peers) > 0 {
 		quote.Fprintf(o.Err, "restore all nodes from %s\n", saved.Words)
@@ -64,7 +61,7 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 	rest.at = r.At
 	if saved.Default.Path != "" {
 		o.File = saved.Default.Path
-		return run(o, rest)
+		return run(ctx, o, rest)
 	}
 	b, err := saved.Default.Open(ctx)
 	if err != nil {
@@ -83,7 +80,7 @@ func runSource(ctx context.Context, o Options, r source.Request) error {
 	}
 	defer os.Remove(o.File)
 	saved.Close() // which frees its temporary files
-	return run(o, rest)
+	return run(ctx, o, rest)
 }
 
 // markDamaged verifies the named machines in a file, and counts the damaged ones as lacking. Those

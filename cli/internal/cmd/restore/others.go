@@ -25,6 +25,8 @@ type others struct {
 	lacks  []string           // those that were not saved
 	groups []*directory.Group // those that the source describes
 	at     time.Time          // the time that the user has asked for, if any
+
+	replicas int // the most that one of names had
 }
 
 // othersOf returns the named machines of a source.
@@ -35,7 +37,7 @@ func othersOf(c *resolve.Cluster) others {
 	rest := others{source: c.Words, lacks: c.Lacks()}
 	for _, m := range c.Machines {
 		if m.Lack == nil {
-			rest.names = append(rest.names, m.Name)
+			rest.names, rest.replicas = append(rest.names, m.Name), max(rest.replicas, m.Replicas)
 		}
 		if m.Group != nil {
 			rest.groups = append(rest.groups, m.Group)
@@ -71,6 +73,9 @@ func (rest others) print(w io.Writer, c server.Config, listed []string, resetsTi
 	quote.Fprintf(w, "the other machines (%s) are not restored yet; when all nodes run, once%s:\n",
 		datadir.Some(rest.names), input)
 	flags := endpointFlag(c)
+	if nodes := len(c.Members().Members); nodes < rest.replicas && len(c.Discovery.Names) == 0 {
+		flags += fmt.Sprint(" --replicas ", (nodes-1)|1)
+	}
 	if resetsTime {
 		flags += " --reset-time"
 	}

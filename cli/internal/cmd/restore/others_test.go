@@ -22,3 +22,12 @@ func TestCommandForTheOthersIsReadyToRun(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandForTheOthersFitsASmallerCluster(t *testing.T) {
+	var out strings.Builder
+	rest := others{source: "a.tar", names: []string{"shop"}, replicas: 3}
+	rest.print(&out, server.Config{ID: 1, Cluster: "new"}, nil, false)
+	if want := " --cluster new --replicas 1\n"; !strings.HasSuffix(out.String(), want) {
+		t.Errorf("got %s, want %s", &out, want)
+	}
+}

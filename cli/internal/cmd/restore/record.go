@@ -101,9 +101,9 @@ func (r *record) sources() (all []resolve.Machine) {
 		all = append(all, resolve.InFile(m.Machine, copyIn(dir, m.Number)))
 	}
 	for _, lack := range r.Lacks {
-		all = append(all, resolve.Machine{Machine: backupset.Machine{Name: lack.Name}, Lack: fmt.Errorf(
-			"%s; restore it from another backup by tidelock machine restore, or give it up by "+
-				"tidelock machine drop %s --unrestored --confirm %[2]s", lack.Reason, lack.Name)})
+		all = append(all, resolve.Machine{
+			Machine: backupset.Machine{Name: lack.Name}, Lack: errors.New(lack.Reason),
+		})
 	}
 	return all
 }

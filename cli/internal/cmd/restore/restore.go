@@ -196,7 +196,7 @@ type outcome struct {
 }
 
 // run restores the backup of one machine.
-func run(o Options, rest others) error {
+func run(ctx context.Context, o Options, rest others) error {
 	c, err := o.Config.Complete()
 	if err != nil {
 		return node.ExitError(err)
@@ -204,7 +204,7 @@ func run(o Options, rest others) error {
 	if c.Join {
 		return exit.Usagef("--join: restore starts a new cluster, so there is none to join")
 	}
-	request := o.request(c)
+	request := o.request(ctx, c)
 	request.Machines, request.Groups, request.At = rest.all(), rest.groups, rest.at
 	r, err := datadir.Restore(request)
 	if err != nil {
@@ -233,8 +233,9 @@ func run(o Options, rest others) error {
 }
 
 // request returns the request that writes o.File into the directory of a complete configuration.
-func (o Options) request(c server.Config) datadir.RestoreRequest {
-	return datadir.RestoreRequest{
+// The URL for backups is taken over last, so that a refused restore changes nothing.
+func (o Options) request(ctx context.Context, c server.Config) datadir.RestoreRequest {
+	r := datadir.RestoreRequest{
 		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(), ResetTime: o.ResetTime,
 		Store: c.Store.Name, StoreOptions: c.Store.Options, Meter: progress.New(o.Err),
 		Machine: o.plugin.Name, MachineOptions: o.plugin.Options,
@@ -242,6 +243,10 @@ func (o Options) request(c server.Config) datadir.RestoreRequest {
 			Node: c.ID, Cluster: core.ClusterIDOf(c.Cluster), Seed: c.Seed, Log: c.Log,
 		},
 	}
+	if o.isOldGone {
+		r.Commit = func() error { return server.Succeed(ctx, c) }
+	}
+	return r
 }
 
 // warnOfUsers says that the backup of another machine than the default one has no users, also

@@ -60,10 +60,7 @@ func (r online) stage(ctx context.Context, dir, temporary string) (err error) {
 	copies := filepath.Join(temporary, "copies") // dir must be empty for datadir.Restore
 	groups, err := r.copyNamed(ctx, c.Machines, copies, rec)
 	if err == nil {
-		err = r.writeFounder(rec, groups)
-	}
-	if err == nil {
-		err = r.takeURL(ctx, r.Config)
+		err = r.writeFounder(ctx, rec, groups)
 	}
 	if err == nil {
 		err = os.Rename(copies, filepath.Dir(nodedir.RestoreRecord(dir)))
@@ -172,7 +169,7 @@ func copyBackup(
 }
 
 // writeFounder writes r.File into the directory of a record, and completes the record.
-func (r online) writeFounder(rec *record, groups []*directory.Group) error {
+func (r online) writeFounder(ctx context.Context, rec *record, groups []*directory.Group) error {
 	debug.FreeOSMemory()    // of the replays
 	defer garbage.Tend(1)() // the state is loaded twice
 	r.ID, r.Dir = 1, rec.dir
@@ -180,7 +177,7 @@ func (r online) writeFounder(rec *record, groups []*directory.Group) error {
 	if err != nil {
 		return err
 	}
-	request := r.request(c)
+	request := r.request(ctx, c)
 	request.IsForming, request.Groups, request.Machines = true, groups, []string{}
 	for _, m := range rec.sources() {
 		request.Machines = append(request.Machines, m.Name)

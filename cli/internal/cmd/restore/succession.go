@@ -36,12 +36,3 @@ func (o Options) checkURL(ctx context.Context, c server.Config, isListed bool) e
 	}
 	return ctx.Err()
 }
-
-// takeURL takes the URL for backups over, if the user has asked for that. It comes after checkURL
-// and the checks of the source, whose refusals must change nothing.
-func (o Options) takeURL(ctx context.Context, c server.Config) error {
-	if !o.isOldGone {
-		return nil
-	}
-	return server.Succeed(ctx, c)
-}

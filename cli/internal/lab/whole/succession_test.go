@@ -51,10 +51,12 @@ func TestDrillLeavesTheBackupsOfProductionAlone(t *testing.T) {
 			}
 		}
 
-		line := fmt.Sprintf("restore %s --before 9999 --cluster drill --id 1 --data %s-2 --backup %[1]s "+
-			"--old-cluster-gone", l.url, data)
-		if code, got := runLocal(t, restore.New, strings.Fields(line)...); code != exit.Usage {
-			t.Errorf("got code %d, %s, want a refusal, which takes no URL over", code, got)
+		for _, mistake := range []string{"--data " + data, "--before 9999 --data " + data + "-2"} {
+			line := fmt.Sprintf("restore %s --cluster drill --id 1 --backup %[1]s --old-cluster-gone %s",
+				l.url, mistake)
+			if code, got := runLocal(t, restore.New, strings.Fields(line)...); code == exit.OK {
+				t.Errorf("%s: got %s, want a refusal, which takes no URL over", mistake, got)
+			}
 		}
 
 		h.backupURL = "" // the restore has no URL, and the node gets that of production

@@ -49,6 +49,8 @@ type RestoreRequest struct {
 	Groups []*directory.Group
 	// At is the time that the user has asked for, if any. The node keeps it for machine restore.
 	At time.Time
+	// Commit, unless it is nil, is called once the backup is loaded. Its error ends the restore.
+	Commit func() error
 
 	Store, Machine string // names of plugins; an empty Machine means the backup's plugin
 	StoreOptions   map[string]string
@@ -133,6 +135,9 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 	}
 	if err == nil && done.plugin != defaults.Machine { // else it would use the store's directory
 		err = m.fs.MkdirAll(nodedir.Machine(r.Dir))
+	}
+	if err == nil && r.Commit != nil {
+		err = r.Commit()
 	}
 	if err == nil {
 		owner := nodedir.NewIdentity(r.Env.Node, r.Cluster, r.Store)
