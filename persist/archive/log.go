@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -136,7 +137,7 @@ func (s *Scheduler) runLogStep(ctx context.Context, a *archiver, isLast bool) {
 	if err == nil {
 		err = a.step(ctx, isLast)
 	}
-	if ctx.Err() != nil && !isLast {
+	if ctx.Err() != nil && !isLast || errors.Is(err, errNoHistory) {
 		a.progress.interrupted()
 		return
 	}

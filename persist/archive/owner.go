@@ -32,6 +32,10 @@ var ownerName = quote.Pattern(
 // ErrTaken is returned by CheckSuccessor, and is the error of the backups of such a cluster.
 var ErrTaken = errors.New("has the backups of a cluster that this one does not succeed")
 
+// errNoHistory takes the place of ErrTaken until the first election, before which a restored node
+// cannot show that it continues another history.
+var errNoHistory = errors.New("the cluster has had no leader yet")
+
 // Writer is the node of a Scheduler. Its methods may be called from several goroutines.
 type Writer interface {
 	// Status describes the node and its replica of core.DefaultMachine.
@@ -111,6 +115,9 @@ func (s *Scheduler) checkOwner(ctx context.Context) error {
 	isUnrecorded := last.number == 0 && hasWritten
 	isOwner := last.history == history || last.admits(claimed, list) || isUnrecorded
 	if !isOwner && !hasWritten {
+		if status.History == nil {
+			return errNoHistory
+		}
 		return fmt.Errorf("%s %w; give this cluster another backup URL, or, if the other one was lost, "+
 			"run tidelock restore on empty nodes", bucket, ErrTaken)
 	}

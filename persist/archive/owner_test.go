@@ -109,6 +109,36 @@ func TestClusterThatBeganEmptySucceedsNone(t *testing.T) {
 	})
 }
 
+// unelected is a restored node before its first election.
+type unelected struct{ writer }
+
+func (u unelected) Status() core.NodeStatus {
+	s := u.writer.Status()
+	s.History = nil
+	return s
+}
+
+func TestRestoredNodeNeitherWritesNorComplainsBeforeItsElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newStore()
+		writes(t, b, 1, "a")
+		c := &cluster{t: t, first: 1}
+		c.elect(1)
+		w, schedule, before := unelected{writer{member{c, 1}, 2, "a"}}, hourly(b, 0), b.puts.Load()
+		schedule.Writer, schedule.LogLag = w, time.Second
+		var logged strings.Builder
+		s := archive.NewScheduler(schedule, slog.New(slog.NewTextHandler(&logged, nil)))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		s.RunLog(ctx, 1, func() []archive.Machine {
+			return []archive.Machine{{Node: w, Group: core.DefaultGroup, Log: w}}
+		})
+		if n := b.puts.Load() - before; n > 0 || logged.Len() > 0 {
+			t.Errorf("got %d writes and the log %q, want neither", n, &logged)
+		}
+	})
+}
+
 // The nodes that a cluster has grown by may have a longer list than the first ones.
 func TestEachNodeOfTheOwnerGivesAName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
