@@ -102,7 +102,7 @@ func TokenUser(secret string) string {
 
 // FindTokens returns the parts of a text that have the form of a token or of a JWT.
 func FindTokens(text string) []string {
-	const jwt = `\beyJ[\w-]+\.[\w-]+\.[\w-]+`
+	const jwt = `eyJ[\w-]+\.[\w-]+\.[\w-]+`
 	token := regexp.QuoteMeta(tokenPrefix) + `\S+\.[A-Z2-7]{26,}` // see rand.Text
 	return regexp.MustCompile(token+"|"+jwt).FindAllString(text, -1)
 }

@@ -233,7 +233,7 @@ func run(ctx context.Context, o Options, rest others) error {
 }
 
 // request returns the request that writes o.File into the directory of a complete configuration.
-// The URL for backups is taken over last, so that a refused restore changes nothing.
+// The URL for backups is taken over only once the backup has proved to load.
 func (o Options) request(ctx context.Context, c server.Config) datadir.RestoreRequest {
 	r := datadir.RestoreRequest{
 		File: o.File, Dir: c.Dir, Cluster: c.Cluster, Members: c.Members(), ResetTime: o.ResetTime,

@@ -76,7 +76,7 @@ func (o opener) addNamed(
 	if r.Before != 0 && saved.IsLatest && r.IsURL() { // the others may have gone on for long
 		r.Moment = moment.Moment{IsLatest: true}
 		if len(saved.Directory.Machines()) > 0 {
-			fmt.Fprintln(o.Err, "the archive has no later state of machine default, so the named "+
+			fmt.Fprintln(o.Err, "no later state of machine default can be restored, so the named "+
 				"machines get their latest state")
 		}
 	} else if r.Before != 0 { // each machine has its own indexes
