@@ -101,6 +101,20 @@ func (c *client) describe(
 	return d, nil
 }
 
+// reach returns an error unless a joining node waits at the address that it advertises.
+func (c *client) reach(ctx context.Context, q joinRequest) error {
+	there, err := c.describe(ctx, q.Address, describeRequest{})
+	if err != nil {
+		return err
+	}
+	if there.Process != q.Process || there.Addr != q.Addr || !there.isWaiting() {
+		// The name may have moved to another host, and each retry would keep this connection open.
+		c.transport.CloseIdleConnections()
+		return errors.New("another node answers there")
+	}
+	return nil
+}
+
 var (
 	errNoDiscovery = errors.New("this is not the discovery port of a node")
 	errNoAnswer    = errors.New("no answer in time")

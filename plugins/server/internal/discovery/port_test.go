@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -116,6 +117,27 @@ func TestPortRefusesWebPagesAndLongBodies(t *testing.T) {
 			t.Errorf("%s from %q, %d bytes: got %s", c.kind, c.origin, len(c.body), response.Status)
 		}
 	}
+}
+
+func TestJoinerIsReachedOnceItsNameLeadsToIt(t *testing.T) {
+	other, joiner := openAgent(t, configFor(t)), openAgent(t, configFor(t))
+	var named atomic.Pointer[Agent]
+	client := newClient(Network{
+		Timeout: time.Minute,
+		Dial: func(context.Context, string) (net.Conn, error) {
+			return net.Dial("tcp", named.Load().config.Address)
+		},
+	})
+	defer client.close()
+	named.Store(joiner)
+	own := must(client.describe(t.Context(), joiner.config.Address, describeRequest{}))
+	q := joinRequest{Process: own.Process, Addr: own.Addr, Address: "node4:9000"}
+	named.Store(other)
+	if err := client.reach(t.Context(), q); err == nil {
+		t.Error("another node was taken for the joiner")
+	}
+	named.Store(joiner)
+	check(t, client.reach(t.Context(), q))
 }
 
 func TestSurveyMergesAddressesAndNamesFailures(t *testing.T) {
