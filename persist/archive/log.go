@@ -137,7 +137,8 @@ func (s *Scheduler) runLogStep(ctx context.Context, a *archiver, isLast bool) {
 	if err == nil {
 		err = a.step(ctx, isLast)
 	}
-	if ctx.Err() != nil && !isLast || errors.Is(err, errNoHistory) {
+	isInterrupted := ctx.Err() != nil && !isLast
+	if isInterrupted || errors.Is(err, errNoHistory) {
 		a.progress.interrupted()
 		return
 	}

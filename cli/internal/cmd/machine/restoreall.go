@@ -306,7 +306,8 @@ func (r *restorer) begin(ctx context.Context, m resolve.Machine) (*forming, erro
 			r.commandFor(m))
 	}
 	file, err := m.Open(ctx)
-	if (m.Lack != nil || errors.Is(err, core.ErrCorrupt)) && r.initial.Awaited(m.Name) != nil {
+	isLost := m.Lack != nil || errors.Is(err, core.ErrCorrupt)
+	if isLost && r.initial.Awaited(m.Name) != nil {
 		return nil, fmt.Errorf("%w. From another backup or moment: tidelock machine restore %s SOURCE. "+
 			"To give it up: tidelock machine drop %[2]s --unrestored --confirm %[2]s", err, m.Name)
 	} else if err != nil {

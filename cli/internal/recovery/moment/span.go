@@ -70,7 +70,7 @@ func (s *Span) until() int64 {
 	return s.Until
 }
 
-// withCuts returns a copy of some spans, with IsCut set for those that end before another.
+// withCuts returns a copy of some spans, with IsCut set for each span that ends early.
 func withCuts(spans []Span) []Span {
 	spans, last := slices.Clone(spans), Last(spans)
 	for i := range spans {
