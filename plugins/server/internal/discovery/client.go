@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -20,6 +21,10 @@ import (
 
 // idleTime is how long a connection stays open without a request. It is longer than calmPeriod.
 const idleTime = 30 * time.Second
+
+// redialPeriod is how long a client uses its connections. A name may move to another host while
+// the former one still answers, and surveys would keep the connection to that one open for ever.
+const redialPeriod = idleTime / 2
 
 // lookupTime is enough for the last of three name servers: package net waits 5 s for each.
 const lookupTime = 15 * time.Second
@@ -39,6 +44,9 @@ type client struct {
 	Network
 	transport *http.Transport
 	resolver  *ports.Resolver
+
+	mu       sync.Mutex
+	redialAt time.Time
 }
 
 func newClient(n Network) *client {
@@ -49,7 +57,7 @@ func newClient(n Network) *client {
 			return c.resolver.Dial(ctx, address, nil)
 		}
 	}
-	c.transport = &http.Transport{DialContext: c.connect, IdleConnTimeout: idleTime / 2}
+	c.transport = &http.Transport{DialContext: c.connect, IdleConnTimeout: redialPeriod}
 	return c
 }
 
@@ -66,6 +74,16 @@ func (c *client) connect(ctx context.Context, _, address string) (net.Conn, erro
 		return nil, handshakeError{err}
 	}
 	return conn, nil
+}
+
+// closeOldConnections closes the idle connections once in each redialPeriod.
+func (c *client) closeOldConnections() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now := time.Now(); !now.Before(c.redialAt) {
+		c.redialAt = now.Add(redialPeriod)
+		c.transport.CloseIdleConnections()
+	}
 }
 
 func (c *client) close() {
@@ -99,20 +117,6 @@ func (c *client) describe(
 		return nil, errNoDiscovery
 	}
 	return d, nil
-}
-
-// reach returns an error unless a joining node waits at the address that it advertises.
-func (c *client) reach(ctx context.Context, q joinRequest) error {
-	there, err := c.describe(ctx, q.Address, describeRequest{})
-	if err != nil {
-		return err
-	}
-	if there.Process != q.Process || there.Addr != q.Addr || !there.isWaiting() {
-		// The name may have moved to another host, and each retry would keep this connection open.
-		c.transport.CloseIdleConnections()
-		return errors.New("another node answers there")
-	}
-	return nil
 }
 
 var (
@@ -153,6 +157,7 @@ func (c *client) post(ctx context.Context, address, path string, body, answer an
 	if path == pathDescribe {
 		request.Header["Idempotency-Key"] = nil // package http repeats it if a connection was stale
 	}
+	c.closeOldConnections()
 	response, err := c.transport.RoundTrip(request)
 	if err == nil {
 		defer response.Body.Close()

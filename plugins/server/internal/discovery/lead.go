@@ -231,7 +231,11 @@ func (m *member) checkJoiner(ctx context.Context, q joinRequest) error {
 	case q.Machine != c.Machine:
 		return fmt.Errorf("it runs machine %.64s, but the cluster runs machine %s", q.Machine, c.Machine)
 	}
-	if err := m.agent.client.reach(ctx, q); err != nil {
+	there, err := m.agent.client.describe(ctx, q.Address, describeRequest{})
+	if err == nil && (there.Process != q.Process || there.Addr != q.Addr || !there.isWaiting()) {
+		err = errors.New("another node answers there")
+	}
+	if err != nil {
 		return fmt.Errorf("the leader does not reach it at %.300s (%w); set --advertise to an address "+
 			"that the other nodes reach", q.Address, err)
 	}

@@ -1,11 +1,13 @@
 package discovery
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -119,25 +121,40 @@ func TestPortRefusesWebPagesAndLongBodies(t *testing.T) {
 	}
 }
 
-func TestJoinerIsReachedOnceItsNameLeadsToIt(t *testing.T) {
-	other, joiner := openAgent(t, configFor(t)), openAgent(t, configFor(t))
-	var named atomic.Pointer[Agent]
-	client := newClient(Network{
-		Timeout: time.Minute,
-		Dial: func(context.Context, string) (net.Conn, error) {
-			return net.Dial("tcp", named.Load().config.Address)
-		},
-	})
-	defer client.close()
-	named.Store(joiner)
-	own := must(client.describe(t.Context(), joiner.config.Address, describeRequest{}))
-	q := joinRequest{Process: own.Process, Addr: own.Addr, Address: "node4:9000"}
-	named.Store(other)
-	if err := client.reach(t.Context(), q); err == nil {
-		t.Error("another node was taken for the joiner")
+// answerAs answers the requests on a connection with a description, until the connection ends.
+func answerAs(conn net.Conn, d description) {
+	body := must(json.Marshal(d))
+	for requests := bufio.NewReader(conn); ; {
+		request, err := http.ReadRequest(requests)
+		if err != nil {
+			return
+		}
+		_, _ = io.Copy(io.Discard, request.Body) // the next read reports an error
+		fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 	}
-	named.Store(joiner)
-	check(t, client.reach(t.Context(), q))
+}
+
+func TestClientFollowsANameThatMovesWhileItsFormerHostAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dials atomic.Uint64 // the name leads to another process at each dial
+		client := newClient(Network{
+			Timeout: time.Minute,
+			Dial: func(context.Context, string) (net.Conn, error) {
+				near, far := net.Pipe()
+				d := description{Process: dials.Add(1)}
+				d.State = "member"
+				go answerAs(far, d)
+				return near, nil
+			},
+		})
+		defer client.close()
+		for began := time.Now(); time.Since(began) < time.Minute; <-time.After(waitPeriod) {
+			got := must(client.describe(t.Context(), "node4:9000", describeRequest{})).Process
+			if want := 1 + uint64(time.Since(began)/redialPeriod); got != want {
+				t.Fatalf("after %v: got process %d, want %d", time.Since(began), got, want)
+			}
+		}
+	})
 }
 
 func TestSurveyMergesAddressesAndNamesFailures(t *testing.T) {
