@@ -72,7 +72,7 @@ var edits = map[Op]func(c *Change, u *User, e *core.Entry) *core.Failure{
 // Check returns an error if the change is malformed, has a grant that allows nothing, or has a
 // token in place of a name.
 func (c *Change) Check() error {
-	if found := FindTokens(c.User); len(found) > 0 && strings.HasPrefix(c.User, found[0]) {
+	if len(FindTokens(c.User)) > 0 {
 		return errors.New("the name of a user is logged and listed, so it must not be a token; give " +
 			"the name")
 	}
