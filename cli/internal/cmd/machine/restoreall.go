@@ -308,7 +308,7 @@ func (r *restorer) begin(ctx context.Context, m resolve.Machine) (*forming, erro
 	file, err := m.Open(ctx)
 	isLost := m.Lack != nil || errors.Is(err, core.ErrCorrupt)
 	if isLost && r.initial.Awaited(m.Name) != nil {
-		return nil, fmt.Errorf("%w. From another backup or moment: tidelock machine restore %s SOURCE. "+
+		return nil, fmt.Errorf("%w. From another backup or moment: tidelock machine restore %s FILE. "+
 			"To give it up: tidelock machine drop %[2]s --unrestored --confirm %[2]s", err, m.Name)
 	} else if err != nil {
 		return nil, err
