@@ -20,14 +20,14 @@ func TestTokenIsRefusedAsTheNameOfAUser(t *testing.T) {
 			t.Errorf("%s: got %v for an entry of an older log", c.Op, err)
 		}
 	}
-	const jwt = "eyJhbGciOiJub25lIn0.e30.c2ln"
+	jwt := "eyJhbGc.e30." + strings.Repeat("s", 43)
 	for _, name := range []string{"Bearer " + secret, " " + secret, "ci-" + secret, "ci_" + jwt} {
 		err := (&Change{Op: AddUser, User: name}).Check()
 		if err == nil || !strings.Contains(err.Error(), "must not be a token") {
 			t.Errorf("%q: got %v, want the refusal of a token", name, err)
 		}
 	}
-	for _, name := range []string{"tl.ann.Lee", "audreyJones.ops.eu"} {
+	for _, name := range []string{"tl.ann.Lee", "jeffreyJohnson_contractor.ops.eu"} {
 		if err := (&Change{Op: AddUser, User: name}).Check(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

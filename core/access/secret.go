@@ -102,8 +102,7 @@ func TokenUser(secret string) string {
 
 // FindTokens returns the parts of a text that have the form of a token or of a JWT.
 func FindTokens(text string) []string {
-	// The shortest header of a JWT, {"alg":"none"}, takes 19 characters.
-	const jwt = `eyJ[\w-]{16,}\.[\w-]+\.[\w-]+`
+	const jwt = `eyJ[\w-]+\.[\w-]+\.[\w-]{43,}`                   // no signature is shorter than 256 bits
 	token := regexp.QuoteMeta(tokenPrefix) + `\S+\.[A-Z2-7]{26,}` // see rand.Text
 	return regexp.MustCompile(token+"|"+jwt).FindAllString(text, -1)
 }

@@ -70,7 +70,7 @@ func TestRun(t *testing.T) {
 			"p: --times must be an integer such as 1000, got \"x\"\nTry: p echo --help\n"},
 		{"echo --times=tl.a.b.ABCDEFGHIJKLMNOPQRSTUVW234", exit.Usage, "",
 			"p: --times must be an integer such as 1000, got \"(a token)\"\nTry: p echo --help\n"},
-		{"echo --times eyJhbGciOiJIUzI1NiJ9.eyJzdWI.c2ln", exit.Usage, "",
+		{"echo --times eyJhbGc.eyJzdWI." + strings.Repeat("s", 43), exit.Usage, "",
 			"p: --times must be an integer such as 1000, got \"(a token)\"\nTry: p echo --help\n"},
 		{"ehco", exit.Usage, "", "p: unknown command \"ehco\"; did you mean p echo?\nTry: p --help\n"},
 	} {
