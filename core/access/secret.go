@@ -102,7 +102,7 @@ func TokenUser(secret string) string {
 
 // FindTokens returns the parts of a text that have the form of a token or of a JWT.
 func FindTokens(text string) []string {
-	const jwt = `eyJ[\w-]+\.[\w-]+\.[\w-]{43,}`                   // no signature is shorter than 256 bits
+	const jwt = `eyJ[\w-]+\.[\w-]+\.[\w-]{43,}`                   // a signature has 256 bits or more
 	token := regexp.QuoteMeta(tokenPrefix) + `\S+\.[A-Z2-7]{26,}` // see rand.Text
 	return regexp.MustCompile(token+"|"+jwt).FindAllString(text, -1)
 }
