@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -68,11 +69,10 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 		return nil, exit.Usagef("the name of a context has up to 64 letters, digits and ._@-, and is "+
 			"not %s; got %.80q", connect.NoContext, name)
 	}
-	if len(access.FindTokens(name)) > 0 {
-		return nil, exit.Usagef("the name of a context is printed, so it must not be a token; choose " +
-			"a name, and give the token with --token-stdin")
-	}
 	x, err := parse(c)
+	if err == nil {
+		err = checkNoToken(name, x)
+	}
 	if err == nil && c.Bool("password-stdin") {
 		x.Password, err = readSecret(s, "password")
 	}
@@ -106,6 +106,21 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 		fmt.Fprintf(s.Err, "kept from before: %s\n", strings.Join(kept, ", "))
 	}
 	return result, err
+}
+
+// checkNoToken returns an error if the name of a context or a printed setting has a token.
+func checkNoToken(name string, x connect.Context) error {
+	printed := map[string]string{"the name": name}
+	for flag, value := range x.Flags() {
+		printed["--"+flag] = value
+	}
+	for _, what := range slices.Sorted(maps.Keys(printed)) {
+		if len(access.FindTokens(printed[what])) > 0 {
+			return fmt.Errorf("%s of a context is printed, so it must not be a token; give the token "+
+				"with --token-stdin", what)
+		}
+	}
+	return nil
 }
 
 // inherit gives x the settings of old that the command line leaves open, and returns their names.

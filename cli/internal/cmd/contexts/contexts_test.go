@@ -243,11 +243,13 @@ func TestClientFindsTheNodeOfItsHost(t *testing.T) {
 	h.run("probe", 0, "[{0 a:1}]")
 }
 
-func TestAddRefusesATokenAsTheName(t *testing.T) {
+func TestAddRefusesATokenThatWouldBePrinted(t *testing.T) {
 	const token = "tl.ada.ABCDEFGHIJKLMNOPQRSTUVW234"
 	h := newHost(t)
-	out := h.run("context add "+token+" --endpoints p:1", exit.Usage, "--token-stdin")
-	if out += h.run("context list", exit.OK, ""); strings.Contains(out, token) {
-		t.Errorf("the token is printed: %s", out)
+	for _, words := range []string{"", "a --user ", "a --user ci-", "a --cluster ", "a --tls.name "} {
+		out := h.run("context add "+words+token+" --endpoints p:1", exit.Usage, "--token-stdin")
+		if out += h.run("context list", exit.OK, ""); strings.Contains(out, token) {
+			t.Errorf("%q: the token is printed: %s", words, out)
+		}
 	}
 }
