@@ -109,7 +109,7 @@ e2e: ## run the tests that start real processes
 	.ci/test all ./cli/internal/lab/e2e
 
 test-setup: ## run the jobs of docs/operate in the recommended set-up; needs user namespaces: JOB=name
-	.ci/test all -tags setup -parallel 4 -run 'TestRecommendedSetup/$(if $(JOB),^($(JOB))$$)' ./cli/internal/lab/e2e
+	.ci/test all -tags setup -parallel 4 -timeout 120m -run 'TestRecommendedSetup/$(if $(JOB),^($(JOB))$$)' ./cli/internal/lab/e2e
 
 test-replace-all: ## replace all hosts of the recommended set-up unattended, at full size; takes 20 minutes
 	E2E_FULL_SIZE=1 $(GOTEST) -tags setup -count=1 -v -timeout 45m -run 'TestRecommendedSetup/^replace-all$$' ./cli/internal/lab/e2e
