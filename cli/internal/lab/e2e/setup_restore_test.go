@@ -22,7 +22,7 @@ func restoreJob(s *site) {
 	h.await(`"hello"`, "raft-client export kv --from %s --at latest", url)
 	h.await(`OK machines=3`, "tidelock restore %s --plan", url)
 	s.destroyAll()
-	h.run("%s %s", restoreLine, url).exits(exit.Usage, `start the nodes on all hosts, and repeat`)
+	h.run("%s %s", restoreLine, url).exits(exit.Usage, `start the nodes on all hosts`)
 	s.startAll()
 	h.run("%s %s", restoreLine, url).is(`^OK cluster=tidelock nodes=4 machines=3 `)
 	h.run("%s query order 1", onShop).is(`^last\n`)
