@@ -102,9 +102,24 @@ func TokenUser(secret string) string {
 
 // FindTokens returns the parts of a text that have the form of a token or of a JWT.
 func FindTokens(text string) []string {
-	const jwt = `eyJ[\w-]+\.[\w-]+\.[\w-]{43,}`                   // a signature has 256 bits or more
-	token := regexp.QuoteMeta(tokenPrefix) + `\S+\.[A-Z2-7]{26,}` // see rand.Text
-	return regexp.MustCompile(token+"|"+jwt).FindAllString(text, -1)
+	return tokenPattern(secretLength, minSignatureLength).FindAllString(text, -1)
+}
+
+// HideTokens replaces the tokens and JWTs in a text by "(a token)". An error may quote only the
+// start of a value, so half of a secret is enough.
+func HideTokens(text string) string {
+	return tokenPattern(secretLength/2, minSignatureLength/2).ReplaceAllString(text, "(a token)")
+}
+
+const (
+	secretLength       = 26 // of a token; see rand.Text
+	minSignatureLength = 43 // of a JWT: 256 bits in base64
+)
+
+// tokenPattern matches tokens and JWTs that end in at least the given numbers of characters.
+func tokenPattern(secret, signature int) *regexp.Regexp {
+	return regexp.MustCompile(fmt.Sprintf(`%s[\w.@-]+\.[A-Z2-7]{%d,}|eyJ[\w-]+\.[\w-]+\.[\w-]{%d,}`,
+		regexp.QuoteMeta(tokenPrefix), secret, signature))
 }
 
 // HasToken reports whether a secret is a token of the user at a Unix time in nanoseconds.

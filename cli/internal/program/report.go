@@ -21,11 +21,12 @@ func Report(w io.Writer, c *cli.Context, err error) {
 	if len(words) == 0 {
 		words = []string{c.App.Name}
 	}
-	report(w, words, words, err, invocationOf(c).isProse)
+	report(w, words, err, invocationOf(c).isProse)
 }
 
-// report prints the error of a sorted command line. words is the same line before sorting.
-func report(w io.Writer, line, words []string, err error, isProse bool) {
+// report prints the error of a sorted command line. An error often quotes a misplaced value, and
+// ends up in a log, so tokens are hidden.
+func report(w io.Writer, line []string, err error, isProse bool) {
 	name, path := nameOf(line[0]), line[1:]
 	isFlag := func(word string) bool { return strings.HasPrefix(word, "-") }
 	if end := slices.IndexFunc(path, isFlag); end >= 0 {
@@ -40,16 +41,7 @@ func report(w io.Writer, line, words []string, err error, isProse bool) {
 	if exit.Of(err) == exit.Usage {
 		quote.Fprintf(&text, "Try: %s --help\n", strings.Join(append([]string{name}, path...), " "))
 	}
-	fmt.Fprint(w, withoutTokens(text.String(), words))
-}
-
-// withoutTokens hides the tokens that a text repeats from a command line. An error often quotes a
-// misplaced value, and ends up in a log.
-func withoutTokens(text string, words []string) string {
-	for _, token := range access.FindTokens(strings.Join(words, " ")) {
-		text = strings.ReplaceAll(text, token, "(a token)")
-	}
-	return text
+	fmt.Fprint(w, access.HideTokens(text.String()))
 }
 
 // asksForJSON is WantsJSON for a command line that may be invalid.
