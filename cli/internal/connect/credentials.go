@@ -95,8 +95,9 @@ func readCredentials(c *cli.Context, who Context) (from core.Credentials, err er
 	if saysUser(c) && program.Said(c, "token-file") {
 		return from, errors.New("--token-file excludes --user and --password-file")
 	}
-	from.Token, err = secretOf("token-file", who.TokenFile, who.Token)
-	from.Token = strings.TrimSpace(from.Token)
+	if from.Token, err = secretOf("token-file", who.TokenFile, who.Token); err == nil {
+		from.Token, err = ParseToken(from.Token)
+	}
 	if err != nil || from.Token != "" {
 		return from, err
 	}
@@ -109,6 +110,17 @@ func readCredentials(c *cli.Context, who Context) (from core.Credentials, err er
 		err = errors.New("a password needs --user or RAFT_USER")
 	}
 	return from, err
+}
+
+// ParseToken returns a token without the spaces around it. It refuses one that was copied together
+// with other text.
+func ParseToken(text string) (string, error) {
+	token := strings.TrimSpace(text)
+	if strings.ContainsAny(token, ` "'`) {
+		return "", errors.New("the token has a space or a quotation mark; give it alone, without " +
+			"Bearer or quotation marks")
+	}
+	return token, nil
 }
 
 // secretOf returns the secret in the file that a flag names, or given if path is empty.

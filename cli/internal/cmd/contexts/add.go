@@ -77,8 +77,9 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 		x.Password, err = readSecret(s, "password")
 	}
 	if err == nil && c.Bool("token-stdin") {
-		x.Token, err = readSecret(s, "token")
-		x.Token = strings.TrimSpace(x.Token)
+		if x.Token, err = readSecret(s, "token"); err == nil {
+			x.Token, err = connect.ParseToken(x.Token)
+		}
 	}
 	if err != nil {
 		return nil, exit.Mark(err, exit.ErrUsage)

@@ -253,3 +253,21 @@ func TestAddRefusesATokenThatWouldBePrinted(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorsHideACutTokenAndOneFromTheEnvironment(t *testing.T) {
+	const token = "tl.annabelle.lee@platform.example.co.uk.ABCDEFGHIJKLMNOPQRSTUVW234"
+	h := newHost(t)
+	h.run("context use "+token, exit.Usage, `there is no context "(a token)"`)
+	t.Setenv("RAFT_ENDPOINTS", token)
+	h.run("probe", exit.Usage, `"(a token)" is not host:port`)
+}
+
+func TestTokenWithOtherTextIsRefused(t *testing.T) {
+	h := newHost(t)
+	for _, text := range []string{"Bearer t0ken", `"t0ken"`, "'t0ken'"} {
+		t.Setenv("RAFT_TOKEN", text)
+		h.run("probe", exit.Usage, "give it alone")
+	}
+	t.Setenv("RAFT_TOKEN", " t0ken ")
+	h.run("probe", exit.OK, "::t0ken.")
+}
