@@ -102,24 +102,21 @@ func TokenUser(secret string) string {
 
 // FindTokens returns the parts of a text that have the form of a token or of a JWT.
 func FindTokens(text string) []string {
-	return tokenPattern(secretLength, minSignatureLength).FindAllString(text, -1)
+	return regexp.MustCompile(tokenPattern(1)).FindAllString(text, -1)
 }
 
 // HideTokens replaces the tokens and JWTs in a text by "(a token)". An error may quote only the
-// start of a value, so half of a secret is enough.
+// start of a value, so at the start of a word, half of the secret is enough.
 func HideTokens(text string) string {
-	return tokenPattern(secretLength/2, minSignatureLength/2).ReplaceAllString(text, "(a token)")
+	pattern := tokenPattern(1) + `|\b` + tokenPattern(0.5)
+	return regexp.MustCompile(pattern).ReplaceAllString(text, "(a token)")
 }
 
-const (
-	secretLength       = 26 // of a token; see rand.Text
-	minSignatureLength = 43 // of a JWT: 256 bits in base64
-)
-
-// tokenPattern matches tokens and JWTs that end in at least the given numbers of characters.
-func tokenPattern(secret, signature int) *regexp.Regexp {
-	return regexp.MustCompile(fmt.Sprintf(`%s[\w.@-]+\.[A-Z2-7]{%d,}|eyJ[\w-]+\.[\w-]+\.[\w-]{%d,}`,
-		regexp.QuoteMeta(tokenPrefix), secret, signature))
+// tokenPattern matches tokens and JWTs that have at least a given share of their secret.
+func tokenPattern(share float64) string {
+	const secret, signature = 26, 43 // see rand.Text; a signature has 256 bits or more
+	return fmt.Sprintf(`(?:%s[\w.@-]+\.[A-Z2-7]{%d,}|eyJ[\w-]+\.[\w-]+\.[\w-]{%d,})`,
+		regexp.QuoteMeta(tokenPrefix), int(share*secret), int(share*signature))
 }
 
 // HasToken reports whether a secret is a token of the user at a Unix time in nanoseconds.

@@ -22,7 +22,7 @@ func TestHideTokensLeavesMostOfACutSecretUnknown(t *testing.T) {
 
 func TestHideTokensLeavesNames(t *testing.T) {
 	for _, text := range []string{
-		"tl.ann.Lee", "etl.prod.EU", "jeffreyJohnson.ops.example.com:8101",
+		"tl.ann.Lee", "/etc/ctl.prod.INTERMEDIATECA.pem", "jeffreyJo.ops.internal-load-balancer:8101",
 		"etl.example.com:8101,db.NIGHTLYWAREHOUSEIMPORTSERVICE:8101",
 	} {
 		if got := HideTokens(text); got != text || FindTokens(text) != nil {
