@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -65,14 +64,15 @@ func newAdd(env connect.Env) *cli.Command {
 
 func add(c *cli.Context, path string, s program.Streams) (connect.Result, error) {
 	name := c.Args().First()
+	if len(access.FindTokens(name)) > 0 {
+		return nil, exit.Usagef("the name of a context is printed, so it must not be a token; give " +
+			"the token with --token-stdin")
+	}
 	if !regexp.MustCompile(namePattern).MatchString(name) || name == connect.NoContext {
 		return nil, exit.Usagef("the name of a context has up to 64 letters, digits and ._@-, and is "+
 			"not %s; got %.80q", connect.NoContext, name)
 	}
 	x, err := parse(c)
-	if err == nil {
-		err = checkNoToken(name, x)
-	}
 	if err == nil && c.Bool("password-stdin") {
 		x.Password, err = readSecret(s, "password")
 	}
@@ -107,21 +107,6 @@ func add(c *cli.Context, path string, s program.Streams) (connect.Result, error)
 		fmt.Fprintf(s.Err, "kept from before: %s\n", strings.Join(kept, ", "))
 	}
 	return result, err
-}
-
-// checkNoToken returns an error if the name of a context or a printed setting has a token.
-func checkNoToken(name string, x connect.Context) error {
-	printed := map[string]string{"the name": name}
-	for flag, value := range x.Flags() {
-		printed["--"+flag] = value
-	}
-	for _, what := range slices.Sorted(maps.Keys(printed)) {
-		if len(access.FindTokens(printed[what])) > 0 {
-			return fmt.Errorf("%s of a context is printed, so it must not be a token; give the token "+
-				"with --token-stdin", what)
-		}
-	}
-	return nil
 }
 
 // inherit gives x the settings of old that the command line leaves open, and returns their names.
@@ -160,6 +145,9 @@ func parse(c *cli.Context) (x connect.Context, err error) {
 	x = connect.Context{
 		Endpoints: c.String("endpoints"), Cluster: c.String("cluster"), TLS: c.Bool("tls"),
 		ServerName: c.String("tls.name"), User: c.String("user"),
+	}
+	if err := connect.CheckNoToken(c, "--token-stdin"); err != nil {
+		return x, err
 	}
 	if _, err := connect.ParseEndpoints(x.Endpoints); err != nil {
 		return x, err

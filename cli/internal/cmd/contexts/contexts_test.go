@@ -258,8 +258,18 @@ func TestErrorsHideACutTokenAndOneFromTheEnvironment(t *testing.T) {
 	const token = "tl.annabelle.lee@platform.example.co.uk.ABCDEFGHIJKLMNOPQRSTUVW234"
 	h := newHost(t)
 	h.run("context use "+token, exit.Usage, `there is no context "(a token)"`)
-	t.Setenv("RAFT_ENDPOINTS", token)
-	h.run("probe", exit.Usage, `"(a token)" is not host:port`)
+	t.Setenv("RAFT_CONTEXT", token)
+	h.run("probe", exit.Usage, `there is no context "(a token)"`)
+}
+
+func TestCommandRefusesATokenAsTheNameOfANodeOrUser(t *testing.T) {
+	const token = "tl.ada.ABCDEFGHIJKLMNOPQRSTUVW234"
+	h := newHost(t)
+	for _, flag := range []string{"--endpoints", "--cluster", "--tls.name", "--user"} {
+		h.run("probe "+flag+" "+token, exit.Usage, flag+" is not kept secret")
+	}
+	t.Setenv("RAFT_TLS_NAME", token)
+	h.run("probe", exit.Usage, "--tls.name is not kept secret")
 }
 
 func TestTokenWithOtherTextIsRefused(t *testing.T) {
