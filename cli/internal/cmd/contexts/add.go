@@ -146,7 +146,7 @@ func parse(c *cli.Context) (x connect.Context, err error) {
 		Endpoints: c.String("endpoints"), Cluster: c.String("cluster"), TLS: c.Bool("tls"),
 		ServerName: c.String("tls.name"), User: c.String("user"),
 	}
-	if err := connect.CheckNoToken(c, "--token-stdin"); err != nil {
+	if err := connect.CheckNoToken(c, "give the token with --token-stdin"); err != nil {
 		return x, err
 	}
 	if _, err := connect.ParseEndpoints(x.Endpoints); err != nil {
