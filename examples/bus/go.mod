@@ -6,7 +6,7 @@ require github.com/tidelock-raft/tidelock v0.0.0
 
 require (
 	github.com/dustin/go-humanize v1.1.0 // indirect
-	golang.org/x/sys v0.48.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 )
 
 replace github.com/tidelock-raft/tidelock => ../..

@@ -4,6 +4,6 @@ go 1.26.0
 
 require github.com/tidelock-raft/tidelock v0.0.0
 
-require golang.org/x/sys v0.48.0 // indirect
+require golang.org/x/sys v0.51.0 // indirect
 
 replace github.com/tidelock-raft/tidelock => ../..
