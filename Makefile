@@ -73,7 +73,7 @@ help: ## list the targets
 
 # The packages with quick tests. Those of LAB run whole nodes or machines, and take minutes.
 QUICK = go list ./... | grep -vxF "$$(awk '/^[a-z]/ && $$2 == "all" { print "$(PACKAGE)/" $$1 }' .ci/slow)"
-LAB := ^$(PACKAGE)/((cli/internal/lab|plugins/sim)(/.*)?|plugins/server(/servertest)?|scripting/internal/behaviour)$$
+LAB := ^$(PACKAGE)/((cli/internal/lab|plugins/server/sim)(/.*)?|plugins/server(/servertest)?|scripting/internal/behaviour)$$
 
 test: ## run the quick tests; Go skips the packages that have not changed
 	.ci/test quick $$($(QUICK) | grep -vE '$(LAB)')
@@ -93,7 +93,7 @@ test-all: ## run the tests of test, test-lab and test-slow
 	.ci/test all ./...
 
 # Packages whose tests run on one goroutine although .ci/concurrent lists them, or start other programs.
-NO_RACE := tidelock/plugins/sim|machinesim|capacitysim|rostersim|scripting/(lua|luatest|internal/(behaviour|luagen|redislib))
+NO_RACE := plugins/server/sim|machinesim|capacitysim|rostersim|scripting/(lua|luatest|internal/(behaviour|luagen|redislib))
 NO_RACE := $(NO_RACE)|core/(raft|internal/tidy)|cli/internal/lab/e2e|cli/internal/cmd/plugins|examples|tidelock/scripting
 RACE = $$(.ci/concurrent | grep -vE '/($(NO_RACE)$(if $(WITHOUT),|$(WITHOUT)))$$' | grep -E '/($(or $(IN),.*))$$')
 
@@ -148,20 +148,20 @@ arm64: ## compare results, prices and states of scripts with amd64, on an emulat
 		./scripting/internal/behaviour ./scripting/internal/libraries
 
 sim: ## run simulated clusters under all checkers: SEED=first SEEDS=number
-	$(GOTEST) -timeout 60m -run TestSeeds ./plugins/sim -args \
+	$(GOTEST) -timeout 60m -run TestSeeds ./plugins/server/sim -args \
 		-sim.once -sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),100)
 
 sim-machines: ## simulate many machines, moves and revocations with faults: SEED=first SEEDS=number LOG=1
-	cd plugins/sim/internal/machinesim && $(GOTEST) -timeout 60m -v \
+	cd plugins/server/sim/internal/machinesim && $(GOTEST) -timeout 60m -v \
 		-run 'TestSeeds$(if $(LOG),,|TestPowerCut)' -args -sim.stride 1 \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
 sim-capacity: ## simulate nodes that run out of memory and disk: SEED=first SEEDS=number TIGHT=1 LOG=1
-	cd plugins/sim/internal/capacitysim && $(GOTEST) -timeout 60m -v -run 'TestSeeds$$' -args \
+	cd plugins/server/sim/internal/capacitysim && $(GOTEST) -timeout 60m -v -run 'TestSeeds$$' -args \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(TIGHT),-sim.tight) $(if $(LOG),-sim.log)
 
 sim-roster: ## simulate joins, promotions and exchanges of voters with faults: SEED=first SEEDS=number LOG=1
-	cd plugins/sim/internal/rostersim && $(GOTEST) -timeout 60m -v -run 'TestSeeds$$' -args \
+	cd plugins/server/sim/internal/rostersim && $(GOTEST) -timeout 60m -v -run 'TestSeeds$$' -args \
 		-sim.first $(or $(SEED),1) -sim.seeds $(or $(SEEDS),200) $(if $(LOG),-sim.log)
 
 sim-deploys: ## push, roll back and restore tenants against a model of their rows: SEED=first SEEDS=number

@@ -19,7 +19,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer/issuertest"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/serving/issuer/issuertest"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
 	"github.com/tidelock-raft/tidelock/transport/client"

@@ -14,9 +14,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/archive"
 	"github.com/tidelock-raft/tidelock/persist/backup"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/machines"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/groups/machines"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/groups/replicas"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/background"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/node"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/commands"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/groups/commands"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/groups/replicas"
 )
 
 // minCommandsTimeout is the least time that a member has to report its commands.

@@ -21,9 +21,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/problems"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/scrub"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/problems"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/discovery"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/scrub"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/memory"
 	"github.com/tidelock-raft/tidelock/persist/retained"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/groups/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/records"
 )
 
 func TestANodeNeedsNoMoreThanIDs(t *testing.T) {

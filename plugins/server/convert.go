@@ -15,8 +15,8 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
-	"github.com/tidelock-raft/tidelock/plugins/internal/space"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/space"
 )
 
 // entryOverhead is about the most bytes that a store adds to the data of an entry.

@@ -10,10 +10,10 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/raft"
-	"github.com/tidelock-raft/tidelock/plugins/internal/roster"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/discovery"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/roster"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 

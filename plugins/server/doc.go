@@ -22,12 +22,17 @@
 //
 // # Inside a node
 //
-// The state of a node belongs to its parts, the packages in internal. The main ones are:
+// The state of a node belongs to its parts, the packages in the six folders of internal. A folder
+// imports only those of the levels below it:
 //
-//	server ─┬─> guard, relay
-//	        ├─> dispatch ─┬─> replicas ─┬─> records
-//	        ├─> machines ─┘             ├─> cluster
-//	        └─> peers ──────────────────┘
+//	groups   machines, replicas, placement, reconcile, dispatch, seeds, commands
+//	  v
+//	members  discovery, peers, roster, cluster
+//	serving  guard, issuer, relay, requests
+//	web      routes, webhook, outbox
+//	  v
+//	storage  records, scrub, purge, capacity, space
+//	base     small helpers
 //
 // Each part takes its own small Config, which this package fills in. A call upward or sideways is
 // a function in that Config. A request passes the layers that service.go lists. With --discover,

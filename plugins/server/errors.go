@@ -9,9 +9,9 @@ import (
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/discovery"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/peers"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/records"
 )
 
 // ErrConfig matches every *ConfigError.

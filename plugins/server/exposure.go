@@ -12,7 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/peers"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/background"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/sleep"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/peers"
 )
 
 // This file founds a cluster with fixed ids. An empty log looks the same at a first start and

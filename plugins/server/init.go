@@ -11,7 +11,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/discovery"
 )
 
 // ErrClusterExists is returned by Init if a node has data, or Config.Backup has backups. Nothing

@@ -2,7 +2,7 @@ package server
 
 import (
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/issuer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/serving/issuer"
 )
 
 // Issuer describes a party that signs the JSON Web Tokens of end users; see docs/operate/access.md.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/background"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/cluster"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/hosts"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/hosts"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/cluster"
 )
 
 // CheckListeners returns a *ConfigError if the node, started on this machine, would listen only on

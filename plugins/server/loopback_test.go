@@ -11,7 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/hosts"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/hosts"
 )
 
 func TestListenerOnLoopbackBesideRemotePeers(t *testing.T) {

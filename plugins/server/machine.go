@@ -13,7 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/defaults"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/groups/replicas"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/memory"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/peers"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/peers"
 )
 
 // TestFlagsAreComparedUntilMembersChange refuses flags that contradict the beginning of a cluster,

@@ -6,7 +6,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/garbage"
-	"github.com/tidelock-raft/tidelock/plugins/internal/space"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/space"
 )
 
 // memoryLimit is that of the process, in bytes. It is divided among the queues and tables of a

@@ -9,7 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/purge"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/purge"
 )
 
 // Deleted data is gone from a node's files after four periods, of which logAge is the least:

@@ -9,8 +9,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core/engine"
 	"github.com/tidelock-raft/tidelock/core/session"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/background"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/background"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/records"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 

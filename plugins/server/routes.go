@@ -10,8 +10,8 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/routes"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/webhook"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/web/routes"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/web/webhook"
 )
 
 // Routes describes the port on which a node serves the routes of scripts; see

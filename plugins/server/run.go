@@ -12,9 +12,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
-	"github.com/tidelock-raft/tidelock/plugins/internal/space"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/problems"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/problems"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/space"
 )
 
 // Run runs a node until ctx ends, and then shuts it down gracefully: a leader first transfers

@@ -12,7 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/scrub"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/scrub"
 )
 
 // removalTime is how long a node waits before it replaces a removed file, in case its whole

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidelock-raft/tidelock/plugins/internal/outbox"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/web/outbox"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/replicas"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/scrub"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/groups/replicas"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/scrub"
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 

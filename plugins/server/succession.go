@@ -11,7 +11,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/archive"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/discovery"
 )
 
 // This file says which clusters succeed each other at the location of Config.Backup. With discovery

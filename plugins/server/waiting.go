@@ -12,8 +12,8 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 	"github.com/tidelock-raft/tidelock/plugins"
 	"github.com/tidelock-raft/tidelock/plugins/clients"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/answer"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/discovery"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/base/answer"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/discovery"
 	"github.com/tidelock-raft/tidelock/transport/api"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
-	"github.com/tidelock-raft/tidelock/plugins/server/internal/records"
+	"github.com/tidelock-raft/tidelock/plugins/server/internal/storage/records"
 )
 
 // watchPeriod is the time between two checks of the data directory.

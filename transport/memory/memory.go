@@ -1,6 +1,6 @@
 // Package memory (not meant for users) implements core.Transport between nodes of one process, for
 // tests and experiments. A Network connects the nodes; tests can cut connections and drop messages.
-// The simulator has its own network with virtual time, see plugins/sim.
+// The simulator has its own network with virtual time, see plugins/server/sim.
 //
 // Each node has one bounded queue and one goroutine that delivers from it. Messages arrive in order
 // and are not copied. A full queue drops new messages.

@@ -12,7 +12,8 @@ import (
 
 // pure are the trees under rule 30.
 var pure = []string{
-	"core/raft", "core/engine", "core/quorum", "plugins/internal/capacity", "plugins/internal/roster",
+	"core/raft", "core/engine", "core/quorum",
+	inServer + "storage/capacity", inServer + "members/roster",
 }
 
 // impure are the trees of the standard library that the pure core must not import: clocks,
@@ -80,12 +81,28 @@ type arrow struct {
 // inServer begins the paths of the parts of a node.
 const inServer = "plugins/server/internal/"
 
-// part returns the arrow of a part of a node, which may import other parts and the trees in to.
-func part(name, parts string, to ...string) arrow {
-	for other := range strings.FieldsSeq(parts) {
-		to = append(to, inServer+other)
+// levels are the folders of inServer. Each may import only those on later lines.
+var levels = [][]string{
+	{"groups"},
+	{"members", "serving", "web"},
+	{"storage", "base"},
+}
+
+// part returns the arrow of a part of a node, which may import the parts in its own folder and on
+// lower levels, and the trees in to.
+func part(name string, to ...string) arrow {
+	own := path.Dir(name)
+	level := slices.IndexFunc(levels, func(l []string) bool { return slices.Contains(l, own) })
+	for _, folder := range append(slices.Concat(levels[level+1:]...), own) {
+		to = append(to, inServer+folder)
 	}
 	return arrow{from: inServer + name, to: to}
+}
+
+// withModules returns an arrow that also allows other modules.
+func (a arrow) withModules() arrow {
+	a.foreign = true
+	return a
 }
 
 // inMachine begins the paths of the parts of the Lua machine, and of the packages that they use.
@@ -130,45 +147,41 @@ var arrows = []arrow{
 		"core/directory", "core/access", "core/quorum"}, false},
 	{"core", nil, false},
 	{"plugins/defaults", nil, false},
-	{"plugins/sim", []string{"core", "transport", "persist", "scripting", "plugins/internal"}, true},
-	{"plugins/internal/capacity", []string{"core"}, false},
-	{"plugins/internal/roster", []string{"core!", "core/raft"}, false},
-	{"plugins/internal/space", []string{"core", "persist/vfs", "plugins/internal/capacity"}, false},
-	{"plugins/internal/placement", []string{"core", "plugins/internal/capacity"}, false},
-	{"plugins/internal", []string{"core", "scripting", "transport/secure",
-		"transport/api/port"}, true},
 	{"plugins/standard", []string{"plugins", "transport", "persist", "scripting"}, false},
 	{"plugins/minimal", []string{"plugins", "transport", "persist", "scripting"}, false},
-	part("dispatch", "replicas cluster guard relay answer", "core", "scripting", "transport/api!"),
-	part("machines", "replicas records cluster guard relay seeds answer background",
-		"core", "persist/nodedir", "plugins/internal", "scripting!", "transport/api!",
-		"transport/api/diagnose", "scripting/value"),
-	part("peers", "records cluster",
+	{"plugins/server/sim", []string{"core", "transport", "persist", "scripting",
+		inServer + "groups/placement", inServer + "groups/reconcile", inServer + "members/roster",
+		inServer + "web/outbox", inServer + "storage/capacity", inServer + "storage/space"}, true},
+	part("groups/commands", "core", "transport/api!"),
+	part("groups/dispatch", "core", "scripting", "transport/api!"),
+	part("groups/machines", "core", "persist/nodedir", "scripting!", "scripting/value",
+		"transport/api!", "transport/api/diagnose"),
+	{inServer + "groups/placement", []string{"core", inServer + "storage/capacity"}, false},
+	part("groups/reconcile", "core", "scripting/value"),
+	part("groups/replicas", "core", "persist", "scripting", "transport/api!"),
+	part("groups/seeds", "core", "persist"),
+	part("members/cluster", "core", "plugins/defaults", "transport/api!"),
+	part("members/discovery", "core!", "core/raft", "persist/nodedir", "persist/vfs",
+		"transport/secure", "transport/api/port", "transport/api/wire"),
+	part("members/peers",
 		"core!", "persist", "plugins!", "transport/multi", "transport/secure", "transport/trace"),
-	part("replicas", "records cluster guard requests answer background",
-		"core", "persist", "plugins/internal/outbox", "scripting", "transport/api!"),
-	part("cluster", "answer", "core", "plugins/defaults", "transport/api!"),
-	part("records", "", "core!", "core/node", "persist", "plugins!"),
-	part("guard", "issuer", "core", "persist", "scripting", "transport/api"),
-	{inServer + "issuer", []string{"core!", "core/access", "transport/secure",
-		"transport/api/login", "transport/api/port", "plugins/internal/neterr"}, true},
-	part("routes", "webhook", "core", "scripting/value", "transport/api", "transport/secure"),
-	part("webhook", "", "core", "scripting/value"),
-	part("discovery", "", "core!", "core/raft", "persist/nodedir", "persist/vfs",
-		"plugins/internal/roster", "transport/secure", "transport/api/port", "transport/api/wire"),
-	part("relay", "", "core", "transport/api!"),
-	part("requests", "", "core!", "persist/backup"),
-	part("seeds", "answer", "core", "persist"),
-	part("answer", "", "core!"),
-	part("commands", "answer", "core", "transport/api!"),
-	part("problems", "", "core!"),
-	part("purge", "", "core!", "core/engine"),
-	{inServer + "scrub", []string{"core!", "persist/vfs"}, true},
-	part("background", ""),
-	part("hosts", ""),
-	{"plugins/server", []string{"plugins/internal",
-		"core", "plugins!", "plugins/defaults", "plugins/clients", "transport",
-		"persist", "scripting"}, false},
+	{inServer + "members/roster", []string{"core!", "core/raft"}, false},
+	part("serving/guard", "core", "persist", "scripting", "transport/api"),
+	part("serving/issuer", "core!", "core/access", "transport/secure", "transport/api/login",
+		"transport/api/port").withModules(),
+	part("serving/relay", "core", "transport/api!"),
+	part("serving/requests", "core!", "persist/backup"),
+	part("web/outbox", "core", "scripting", "transport/secure", "transport/api/port").withModules(),
+	part("web/routes", "core", "scripting/value", "transport/api", "transport/secure"),
+	part("web/webhook", "core", "scripting/value"),
+	{inServer + "storage/capacity", []string{"core"}, false},
+	part("storage/purge", "core!", "core/engine"),
+	part("storage/records", "core!", "core/node", "persist", "plugins!"),
+	part("storage/scrub", "core!", "persist/vfs").withModules(),
+	part("storage/space", "core", "persist/vfs"),
+	{inServer + "base", []string{"core!"}, false},
+	{"plugins/server", []string{"core", "plugins!", "plugins/defaults", "plugins/clients",
+		"transport", "persist", "scripting"}, false},
 	{"plugins/monitor", []string{"core", "scripting"}, true},
 	{"plugins/clients", []string{"core!", "plugins!", "transport/api", "transport/secure"}, false},
 	{"plugins", []string{"core!", "persist/vfs!"}, false},

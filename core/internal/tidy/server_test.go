@@ -1,21 +1,23 @@
 package tidy
 
 import (
+	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
-// TestEachPackageOfTheServerHasAnArrow of its own. TestModule holds the imports to the arrows.
-func TestEachPackageOfTheServerHasAnArrow(t *testing.T) {
-	parts, err := os.ReadDir(filepath.Join(root, inServer))
+// TestEachPartOfANodeHasAnArrow within its folder. TestModule holds the imports to the arrows.
+func TestEachPartOfANodeHasAnArrow(t *testing.T) {
+	parts, err := fs.Glob(os.DirFS(root), inServer+"*/*")
 	if err != nil || len(parts) == 0 {
-		t.Fatalf("got %d packages, error %v", len(parts), err)
+		t.Fatalf("got %d parts, error %v", len(parts), err)
 	}
-	for _, p := range parts {
-		if !slices.ContainsFunc(arrows, func(a arrow) bool { return a.from == inServer+p.Name() }) {
-			t.Errorf("%s%s needs an arrow in imports.go", inServer, p.Name())
+	for _, part := range parts {
+		holds := func(a arrow) bool { return strings.HasPrefix(a.from, inServer) && within(part, a.from) }
+		if !slices.ContainsFunc(arrows, holds) {
+			t.Errorf("%s needs an arrow in imports.go", part)
 		}
 	}
 }

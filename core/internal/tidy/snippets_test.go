@@ -112,9 +112,11 @@ var badSources = []struct {
 	{31, "core's plugin.go", "core/node/plugin.go", imports(Module + "/plugins"), 1, "2: core/node"},
 	{31, "registry", "plugins/x.go", imports(Module + "/persist/wal"), 1, "2: plugins must not"},
 	{31, "standard", "plugins/standard/x.go", imports(Module + "/persist/wal"), 0, ""},
-	{31, "part up", inServer + "peers/x.go", imports(Module + "/" + inServer + "replicas"), 1, "2: "},
-	{31, "part to server", inServer + "dispatch/x.go", imports(Module + "/plugins/server"), 1, "2: p"},
-	{31, "part down", inServer + "dispatch/x.go", imports(Module + "/" + inServer + "guard"), 0, ""},
+	{31, "to server", inServer + "web/routes/x.go", imports(Module + "/plugins/server"), 1, "2: "},
+	{31, "part up", inServer + "web/routes/x.go", importsPart("groups/replicas"), 1, "2: "},
+	{31, "part sideways", inServer + "web/routes/x.go", importsPart("serving/guard"), 1, "2: "},
+	{31, "part down", inServer + "web/routes/x.go", importsPart("storage/records"), 0, ""},
+	{31, "part in its folder", inServer + "web/routes/x.go", importsPart("web/outbox"), 0, ""},
 	{31, "layer up", "cli/internal/connect/x.go", imports(Module + "/cli/internal/cmd/log"), 1, "2: "},
 	{31, "layer down", "cli/internal/cmd/log/x.go", imports(Module + "/cli/internal/connect"), 0, ""},
 	{31, "view", inMachine + "views/x.go", imports(Module + "/" + inMachine + "current"), 1, "2: "},
@@ -172,3 +174,5 @@ func nilError(condition string) string {
 	end := strings.Repeat("}", 1+strings.Count(condition+"{", "{"))
 	return "package x\nfunc f() error { if " + condition + " {\nreturn fmt.Errorf(\"%w\", err)" + end
 }
+
+func importsPart(name string) string { return imports(Module + "/" + inServer + name) }

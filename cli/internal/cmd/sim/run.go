@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/plugins/sim"
+	"github.com/tidelock-raft/tidelock/plugins/server/sim"
 )
 
 // gcPercent is the GOGC of a simulation. A world has a small heap and allocates a lot: with the

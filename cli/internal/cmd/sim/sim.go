@@ -1,8 +1,8 @@
 // Package sim is the command that simulates clusters with random faults, with a given script or its
 // own machine, and reports violations.
 //
-// The simulated cluster, its faults and its checkers are in package plugins/sim. This package
-// contains the command line, the workload for any script, concurrent runs, and the report.
+// The simulated cluster, its faults and its checkers are in package plugins/server/sim. This
+// package contains the command line, the workload for any script, concurrent runs, and the report.
 package sim
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/input/scriptfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/plugins/sim"
+	"github.com/tidelock-raft/tidelock/plugins/server/sim"
 )
 
 // Options are the options of the command.

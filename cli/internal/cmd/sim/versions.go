@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/plugins/sim"
+	"github.com/tidelock-raft/tidelock/plugins/server/sim"
 )
 
 // ruleUpgrade is the rule that is violated if the upgrade from an earlier version fails.

@@ -11,8 +11,8 @@
 // The seed determines the faults in three concurrent lanes: processes (killed, stopped, paused),
 // the network between nodes (a proxy in front of each node: cut, cut one way, slow, hung), and the
 // administrator (leadership transferred, voters demoted, nodes replaced, a new script). The seed
-// does not determine the timing, so runs are not exactly repeatable; use plugins/sim for that.
-// This command tests the whole program with its disk and its sockets.
+// does not determine the timing, so runs are not exactly repeatable; use plugins/server/sim for
+// that. This command tests the whole program with its disk and its sockets.
 //
 // With -rules, the clients are those of package rules: all protocols, streams, backups, users and
 // pushes. The lanes then alternate with single long faults, and with procedures of an operator such

@@ -21,7 +21,7 @@ var notDrawn = map[string][]string{
 	"it needs a held call, which only the load that has made it can judge": {
 		"calls retry", "calls answer", "calls drop",
 	},
-	"it needs a held timer; the worlds of plugins/sim draw its entry": {
+	"it needs a held timer; the worlds of plugins/server/sim draw its entry": {
 		"timers retry", "timers drop",
 	},
 	"it needs an overdue schedule; the tests of scripts append its entry":  {"timers skip"},

@@ -28,7 +28,7 @@ var advice = []Mutant{
 		Old: "\t\treturn gotExpired\n", New: "\t\treturn gotNothing\n",
 	}, {
 		Name: "advice: the only replica stays closed after a rejoin",
-		File: "plugins/internal/reconcile/replicas.go", Package: advicePackage,
+		File: "plugins/server/internal/groups/reconcile/replicas.go", Package: advicePackage,
 		Test: "TestOnlyReplicaIsOpenedAfterItsRecordWasLost",
 		Old:  "case s == nil && r.host.IsStored(g.ID):", New: "case false:",
 	}, {
@@ -46,7 +46,7 @@ var advice = []Mutant{
 		Old:  "if r.isSoleVoter() {", New: "if false {",
 	}, {
 		Name: "advice: an older copy of a directory passes at its second start",
-		File: "plugins/server/internal/records/peers.go", Package: advicePackage,
+		File: "plugins/server/internal/storage/records/peers.go", Package: advicePackage,
 		Test: "TestOlderCopyIsRefusedAtEveryStart",
 		Old:  "r.isRevoked = true", New: "r.isRevoked = false",
 	}, {

@@ -32,7 +32,7 @@ var backups = []Mutant{
 		New:  "d.Awaited(m.Name) != nil && !rec.IsListed",
 	}, {
 		Name: "backups: restores on several hosts do not exclude each other",
-		File: "plugins/server/internal/discovery/restore.go", Package: wholeNodes,
+		File: "plugins/server/internal/members/discovery/restore.go", Package: wholeNodes,
 		Test: "TestRestoreBesideWaitingNodes",
 		Old:  "{ return n != own && n.IsRestoring })",
 		New:  "{ return false })",

@@ -1,15 +1,16 @@
 package main
 
 // capacitysim is the package that simulates nodes which run out of memory and disk.
-const capacitysim = "plugins/sim/internal/capacitysim"
+const capacitysim = "plugins/server/sim/internal/capacitysim"
 
 // fullNodes breaks the promises of docs/operate/capacity.md, each for one checker of capacitysim.
 var fullNodes = []Mutant{
 	{
 		Name: "capacity: a stalled replica takes a state that does not fit",
 		// The brake would still keep a simulated node within its memory.
-		File: capacityPath + "gate.go", Package: "plugins/internal/capacity", Test: "TestTranscripts",
-		Old: "case r.memory.limit == 0 ||", New: "case r.memory.limit >= 0 ||",
+		File: capacityPath + "gate.go", Package: "plugins/server/internal/storage/capacity",
+		Test: "TestTranscripts",
+		Old:  "case r.memory.limit == 0 ||", New: "case r.memory.limit >= 0 ||",
 	}, {
 		Name: "capacity: a follower applies all that it has stored",
 		File: capacityPath + "brake.go", Package: capacitysim, Violates: "fits",

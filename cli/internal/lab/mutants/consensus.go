@@ -27,7 +27,7 @@ var consensus = []Mutant{
 		File: "core/raft/emptylog.go",
 		Old:  "return last == (core.Position{}) && (r.history.ID != 0 || r.config.Lost)",
 		New:  "return false",
-		Test: "TestTwoEmptyDisksBeginNothing", Package: "plugins/sim",
+		Test: "TestTwoEmptyDisksBeginNothing", Package: "plugins/server/sim",
 	}, {
 		Name: "a restored replica leads a group that began without its backup",
 		File: "core/raft/election.go",

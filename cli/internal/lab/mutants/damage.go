@@ -9,12 +9,12 @@ var damage = []Mutant{
 		New: "if replica == nil && h.isDamage(g, err) {",
 	}, {
 		Name: "damage: a replica is deleted without a majority",
-		File: "plugins/server/internal/machines/repair.go", Parts: "rot",
+		File: "plugins/server/internal/groups/machines/repair.go", Parts: "rot",
 		Old: "\tif reply.Err != nil {",
 		New: "\tif false {",
 	}, {
 		Name: "damage: a replica is fetched again under its old disk id",
-		File: "plugins/internal/reconcile/replicas.go", Parts: "rot",
+		File: "plugins/server/internal/groups/reconcile/replicas.go", Parts: "rot",
 		Old: "\tvar first *core.SnapshotMeta\n",
 		New: "\tvar first *core.SnapshotMeta\n" +
 			"if at, ok := r.recordAt(g.ID); ok { record.Disk = r.records[at].Disk }\n",
@@ -26,14 +26,15 @@ var damage = []Mutant{
 		New:  "_ = g",
 	}, {
 		Name: "damage: a replica that was deleted on a full disk counts as lost",
-		File: "plugins/server/internal/records/written.go", Parts: "writes,full-disk-kills",
+		File: "plugins/server/internal/storage/records/written.go", Parts: "writes,full-disk-kills",
 		Old: "err := nodedir.Unmark(r.fs, r.dir, g)",
 		New: "var err error",
 	}, {
-		Name: "damage: an entry that a leader's snapshot replaces counts as lost",
-		File: "plugins/server/internal/records/records.go", Package: "plugins/server/internal/records",
-		Test: "TestSnapshotIsAppliedBeforeItIsInstalled",
-		Old:  "if applied < g.FirstIndex {",
-		New:  "if false {",
+		Name:    "damage: an entry that a leader's snapshot replaces counts as lost",
+		File:    "plugins/server/internal/storage/records/records.go",
+		Package: "plugins/server/internal/storage/records",
+		Test:    "TestSnapshotIsAppliedBeforeItIsInstalled",
+		Old:     "if applied < g.FirstIndex {",
+		New:     "if false {",
 	},
 }

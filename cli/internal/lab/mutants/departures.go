@@ -5,7 +5,7 @@ package main
 var departures = []Mutant{
 	{
 		Name: "departures: a restored cluster under another name is a successor",
-		File: "plugins/server/internal/discovery/strangers.go", Package: wholeNodes,
+		File: "plugins/server/internal/members/discovery/strangers.go", Package: wholeNodes,
 		Test: "TestDrillUnderAnotherNameIsAStranger",
 		Old:  "return own != \"\" && slices.", New: "return own == \"\" && slices.",
 	}, {

@@ -4,7 +4,7 @@ package main
 var goCommands = []Mutant{
 	{
 		Name:  "go commands: a command is enabled while a voter lacks it",
-		File:  "plugins/server/internal/commands/decide.go",
+		File:  "plugins/server/internal/groups/commands/decide.go",
 		Parts: "go-upgrades",
 		Old:   "case len(missing) == 0, goesOn:",
 		New:   "case t.isReported, goesOn:",

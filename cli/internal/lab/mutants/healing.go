@@ -1,8 +1,8 @@
 package main
 
 const (
-	reconcilePath = "plugins/internal/reconcile/"
-	replacePath   = "plugins/internal/placement/replace.go"
+	reconcilePath = "plugins/server/internal/groups/reconcile/"
+	replacePath   = "plugins/server/internal/groups/placement/replace.go"
 )
 
 // healing breaks the moves off silent nodes, each for one checker or scenario of machinesim.

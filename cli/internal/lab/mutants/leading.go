@@ -11,8 +11,9 @@ var leading = []Mutant{
 		Old: "\te.watchDisk(&c)\n", New: "",
 		Test: "TestWantedLeaderOfANamedMachineWithASlowDiskHandsOver", Package: "cli/internal/lab/whole",
 	}, {
-		Name: "slow leader: the directory brings it back", File: "plugins/internal/reconcile/leader.go",
-		Old: " || yields(s, n.ID) {", New: " {",
+		Name: "slow leader: the directory brings it back",
+		File: "plugins/server/internal/groups/reconcile/leader.go",
+		Old:  " || yields(s, n.ID) {", New: " {",
 		Test: "TestWantedLeaderOfANamedMachineWithASlowDiskHandsOver", Package: "cli/internal/lab/whole",
 	}, {
 		Name: "slow leader: it hands over to disks that are as slow", File: "core/raft/slowdisk.go",

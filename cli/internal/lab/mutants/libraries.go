@@ -13,17 +13,17 @@ var libraries = []Mutant{
 		Old: "\tlinks, err := installed.Link(", New: "\tlinks, _ := installed.Link(",
 	}, {
 		Name: "libraries: the members are not asked before a rollback",
-		File: "plugins/server/internal/machines/libraries.go", Parts: "whole-libraries",
+		File: "plugins/server/internal/groups/machines/libraries.go", Parts: "whole-libraries",
 		Rule: "libraries",
 		Old:  "list != nil || reserved.LoadsPrevious(command)", New: "list != nil",
 	}, {
 		Name: "libraries: the hashes of the members are not compared",
-		File: "plugins/server/internal/machines/libraries.go", Parts: "whole-libraries",
+		File: "plugins/server/internal/groups/machines/libraries.go", Parts: "whole-libraries",
 		Rule: "libraries",
 		Old:  "case offer.Libraries[at].Hash != want.Hash:", New: "case false:",
 	}, {
 		Name: "libraries: a replica is placed on a node without its library",
-		File: "plugins/internal/placement/facts.go", Parts: "whole-library-moves",
+		File: "plugins/server/internal/groups/placement/facts.go", Parts: "whole-library-moves",
 		Old: "if !slices.Contains(n.Libraries, l) {", New: "if false {",
 	}, {
 		Name: "libraries: a new replica needs only the libraries of the running script",

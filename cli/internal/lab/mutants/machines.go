@@ -1,7 +1,7 @@
 package main
 
 // machinesim is the package that simulates clusters with many machines.
-const machinesim = "plugins/sim/internal/machinesim"
+const machinesim = "plugins/server/sim/internal/machinesim"
 
 // machines breaks the rules of the directory. Where a rare order of events is needed, a scenario
 // has to notice.
@@ -18,20 +18,21 @@ var machines = []Mutant{
 		Old:  "case c.Epoch != g.Epoch || g.Settled == g.Epoch:", New: "case g.Settled == g.Epoch:",
 	}, {
 		Name: "machines: a leader reports a membership that is not committed",
-		File: "plugins/internal/reconcile/leader.go", Package: machinesim,
+		File: "plugins/server/internal/groups/reconcile/leader.go", Package: machinesim,
 		Test: "TestLeaderReportsOnlyACommittedMembership",
 		Old:  " || s.Changing:", New: ":",
 	}, {
 		Name: "machines: a move removes a voter before the new replica votes",
-		File: "plugins/internal/reconcile/leader.go", Package: machinesim, Violates: "strength",
-		Old: "case len(except(target, voting)) > 0:", New: "case false:",
+		File: "plugins/server/internal/groups/reconcile/leader.go", Package: machinesim,
+		Violates: "strength",
+		Old:      "case len(except(target, voting)) > 0:", New: "case false:",
 	}, {
 		Name: "machines: a replica returns to a node before its deletion",
 		File: "core/directory/moves.go", Package: machinesim,
 		Test: "TestReplicaReturnsOnlyAfterItsDeletion",
 		Old:  "g.Removal(id); isRemoved {", New: "g.Removal(id); isRemoved && false {",
 		With: &Mutant{
-			File: "plugins/internal/reconcile/starts.go",
+			File: "plugins/server/internal/groups/reconcile/starts.go",
 			Old:  "case to.Down || mustDelete:", New: "case to.Down && !mustDelete:",
 		},
 	}, {
@@ -40,41 +41,42 @@ var machines = []Mutant{
 		Old: "g.From != nil && g.ID != id &&", New: "g.From != nil && g.ID == id &&",
 	}, {
 		Name: "machines: all replicas of a node have its disk id",
-		File: "plugins/internal/reconcile/replicas.go", Package: machinesim, Violates: "disks",
-		Old: "core.DiskID(max(r.host.Random()>>1, 1))", New: "r.config.Disk",
+		File: "plugins/server/internal/groups/reconcile/replicas.go", Package: machinesim,
+		Violates: "disks",
+		Old:      "core.DiskID(max(r.host.Random()>>1, 1))", New: "r.config.Disk",
 	}, {
 		Name: "machines: a seed without its log begins again",
-		File: "plugins/internal/reconcile/replicas.go", Package: machinesim,
+		File: "plugins/server/internal/groups/reconcile/replicas.go", Package: machinesim,
 		Test: "TestSeedThatIsLostDoesNotBeginAgain/log",
 		Old:  "case hadRecord || s.Disk != r.config.Disk:", New: "case s.Disk != r.config.Disk:",
 	}, {
 		Name: "machines: a seed begins on another disk",
-		File: "plugins/internal/reconcile/replicas.go", Package: machinesim,
+		File: "plugins/server/internal/groups/reconcile/replicas.go", Package: machinesim,
 		Test: "TestSeedThatIsLostDoesNotBeginAgain/disk",
 		Old:  "case hadRecord || s.Disk != r.config.Disk:", New: "case hadRecord:",
 	}, {
 		Name: "machines: a seed counts in another history",
-		File: "plugins/internal/reconcile/replicas.go", Package: machinesim,
+		File: "plugins/server/internal/groups/reconcile/replicas.go", Package: machinesim,
 		Test: "TestRecoveredCreationKeepsItsData",
 		Old:  " || s.History != r.host.History():", New: ":",
 	}, {
 		Name: "machines: a creation from before a recovery is given up",
-		File: "plugins/internal/reconcile/coordinator.go", Package: machinesim,
+		File: "plugins/server/internal/groups/reconcile/coordinator.go", Package: machinesim,
 		Test: "TestRecoveredCreationKeepsItsData",
 		Old:  "if g.Seed.History != r.host.History() {", New: "if false {",
 	}, {
 		Name: "machines: a removal deletes a later replica",
-		File: "plugins/internal/reconcile/replicas.go", Package: machinesim,
+		File: "plugins/server/internal/groups/reconcile/replicas.go", Package: machinesim,
 		Test: "TestRecoveredRemovalSparesALaterReplica",
 		Old:  "r.records[at].Epoch <= removal.Epoch", New: "true",
 	}, {
 		Name: "machines: a removal waits for a later replica",
-		File: "plugins/internal/reconcile/replicas.go", Package: machinesim,
+		File: "plugins/server/internal/groups/reconcile/replicas.go", Package: machinesim,
 		Test: "TestRecoveredRemovalEndsIfTheLaterReplicaHasNotJoined",
 		Old:  "case isRemoved: //", New: "case isRemoved && !hasRecord: //",
 	}, {
 		Name: "machines: a node acts on the directory before it has caught up",
-		File: "plugins/internal/reconcile/reconcile.go", Package: machinesim,
+		File: "plugins/server/internal/groups/reconcile/reconcile.go", Package: machinesim,
 		Test: "TestNodeDoesNotActOnAReplayedDirectory",
 		Old:  " || !r.catchUp() {", New: " {",
 	}, {
@@ -93,7 +95,7 @@ var machines = []Mutant{
 		Old:  "g.GrewFrom = g.From", New: "g.GrewFrom = nil",
 	}, {
 		Name: "machines: a drop gives up silent nodes that may serve",
-		File: "plugins/internal/reconcile/drops.go", Package: machinesim,
+		File: "plugins/server/internal/groups/reconcile/drops.go", Package: machinesim,
 		Test: "TestDropWaitsForASilentMajority",
 		Old:  " || g.MayAdmit() {", New: " {",
 	}, {

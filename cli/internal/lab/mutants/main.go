@@ -13,7 +13,7 @@
 // it. The exit code is 1 if a mutant is not caught; see isExcused for the exceptions with -ci.
 //
 // Run the command at the root of the module. Read next: the lists in consensus.go and the other
-// files, then overlay.go, runner.go and package plugins/sim.
+// files, then overlay.go, runner.go and package plugins/server/sim.
 package main
 
 import (
@@ -36,7 +36,7 @@ type Mutant struct {
 	// Test is the test of Package that must fail. If it is empty, simulated clusters run until a
 	// checker reports a violation.
 	Test    string
-	Package string // default: plugins/sim
+	Package string // default: plugins/server/sim
 	// Rule, if set, names the checker of cli/internal/lab/rules that must report a violation. Whole
 	// nodes run until it does.
 	Rule string
@@ -149,5 +149,5 @@ func (m *Mutant) folder() string {
 	if m.Parts != "" {
 		return wholeNodes
 	}
-	return cmp.Or(m.Package, "plugins/sim")
+	return cmp.Or(m.Package, "plugins/server/sim")
 }

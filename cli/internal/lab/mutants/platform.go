@@ -1,6 +1,6 @@
 package main
 
-const goneFile = "plugins/internal/reconcile/silent.go"
+const goneFile = "plugins/server/internal/groups/reconcile/silent.go"
 
 // platform breaks the replacement of hosts by a platform, each for one checker of whole nodes.
 var platform = []Mutant{

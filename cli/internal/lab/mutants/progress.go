@@ -34,10 +34,10 @@ var progress = []Mutant{
 		Test: "TestLeaseReliesOnThePromisesOfFollowers",
 	}, {
 		Name:    "a restart with a shorter election timeout breaks the promise behind a lease",
-		File:    "plugins/server/internal/records/promise.go",
+		File:    "plugins/server/internal/storage/records/promise.go",
 		Old:     "\tr.runs.Promise = length\n",
 		Test:    "TestStartWaitsForALongerPromiseOfThePreviousRun",
-		Package: "plugins/server/internal/records",
+		Package: "plugins/server/internal/storage/records",
 	}, {
 		Name: "a node records no promise for a lease", File: "plugins/server/start.go",
 		Old:  "p.records.Promise(ctx, p.config.promise())",

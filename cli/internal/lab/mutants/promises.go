@@ -20,9 +20,10 @@ var promises = []Mutant{
 		Old:     "t.dial(ctx, to, t.identity != nil)",
 		New:     "t.dial(ctx, to, t.identity != nil && to.attempt.name == \"\")",
 	}, {
-		Name: "swaps: discovery follows a member by the transport that it advertises",
-		File: "plugins/server/internal/discovery/addresses.go", Test: "TestAddressKeepsItsTransport",
-		Package: "plugins/server/internal/discovery",
+		Name:    "swaps: discovery follows a member by the transport that it advertises",
+		File:    "plugins/server/internal/members/discovery/addresses.go",
+		Test:    "TestAddressKeepsItsTransport",
+		Package: "plugins/server/internal/members/discovery",
 		Old:     "by := cmp.Or(name, sender.first())",
 		New:     "by := a.first()",
 	}, {
@@ -42,12 +43,13 @@ var promises = []Mutant{
 		New: "b.chain(0)",
 	}, {
 		Name: "sign-ups: every caller has created the machine",
-		File: "plugins/server/internal/machines/provision.go", Parts: "sign-ups", Rule: "sign-ups",
-		Old: "Changed: isOwn}",
-		New: "Changed: true}",
+		File: "plugins/server/internal/groups/machines/provision.go", Parts: "sign-ups",
+		Rule: "sign-ups",
+		Old:  "Changed: isOwn}",
+		New:  "Changed: true}",
 	}, {
 		Name: "sign-ups: a tenant lacks the size limit of its template",
-		File: "plugins/server/internal/machines/provision.go", Parts: "sign-ups,size-limit",
+		File: "plugins/server/internal/groups/machines/provision.go", Parts: "sign-ups,size-limit",
 		Rule: "sign-ups",
 		Old:  "cmp.Or(a.MaxSize, &t.maxSize)",
 		New:  "cmp.Or(a.MaxSize, nil)",

@@ -31,10 +31,10 @@ var requests = []Mutant{
 		Test: "TestNoAnswerMayBeCached", Package: "transport/api/httpapi",
 	}, {
 		Name:    "the refusal of a leader with an older script is final",
-		File:    "plugins/server/internal/guard/refusal.go",
+		File:    "plugins/server/internal/serving/guard/refusal.go",
 		Old:     "return m.Admit(command) == nil",
 		New:     "return m.Admit(command) != nil",
 		Test:    "TestRefusalOfALeaderWithAnOlderScriptIsNotFinal",
-		Package: "plugins/server/internal/guard",
+		Package: "plugins/server/internal/serving/guard",
 	},
 }

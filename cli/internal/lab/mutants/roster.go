@@ -1,10 +1,10 @@
 package main
 
 // rostersim is the package that simulates clusters which run with discovery.
-const rostersim = "plugins/sim/internal/rostersim"
+const rostersim = "plugins/server/sim/internal/rostersim"
 
 const (
-	rosterPath  = "plugins/internal/roster/"
+	rosterPath  = "plugins/server/internal/members/roster/"
 	replaceFile = "core/engine/replace.go"
 )
 
@@ -24,17 +24,17 @@ var rosters = []Mutant{
 		Old: "highest = max(highest, id)", New: "highest = max(highest, id*0)",
 	}, {
 		Name: "roster: a join removes a learner with replicas",
-		File: rosterPath + "admit.go", Package: "plugins/internal/roster",
+		File: rosterPath + "admit.go", Package: "plugins/server/internal/members/roster",
 		Test: "TestJoinAtTheLimitRemovesADeadLearner",
 		Old:  " && !slices.Contains(rule.Holders, p.ID)", New: "",
 	}, {
 		Name: "roster: a join removes a voter",
-		File: rosterPath + "roster.go", Package: "plugins/internal/roster",
+		File: rosterPath + "roster.go", Package: "plugins/server/internal/members/roster",
 		Test: "TestJoinAtTheLimitRemovesADeadLearner",
 		Old:  "return p.Member.Role == core.Learner && ", New: "return ",
 	}, {
 		Name: "roster: a node with --learner gets the id of a voter",
-		File: rosterPath + "admit.go", Package: "plugins/internal/roster",
+		File: rosterPath + "admit.go", Package: "plugins/server/internal/members/roster",
 		Test: "TestAddressOfAVoterGivesNoVoteThatAnExchangeWouldRefuse",
 		Old:  "case q.IsLearner:", New: "case q.IsLearner && q.Want != 0:",
 	}, {

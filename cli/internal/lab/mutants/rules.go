@@ -53,7 +53,7 @@ var rules = []Mutant{
 	}, {
 		Name: "whole: a node refuses by whatever state it has", Rule: "5 refusals",
 		Parts: "whole",
-		File:  "plugins/server/internal/guard/refusal.go",
+		File:  "plugins/server/internal/serving/guard/refusal.go",
 		Old:   "return status >= http.StatusBadRequest && status <= http.StatusNotFound",
 		New:   "return status >= http.StatusBadRequest && status < http.StatusBadRequest",
 	}, {
@@ -77,19 +77,19 @@ var rules = []Mutant{
 	}, {
 		Name: "whole: a restored machine gives its calls new keys", Rule: "outside calls",
 		Parts: "outside-calls",
-		File:  "plugins/internal/outbox/caller.go",
+		File:  "plugins/server/internal/web/outbox/caller.go",
 		Old:   "\tc.host.Send(",
 		New:   "if _, h := c.host.Leads(); h.After != 0 { request.Key += h.ID.String() }; c.host.Send(",
 	}, {
 		Name: "whole: a restored machine sends its calls at once", Rule: "outside calls",
 		Parts: "outside-calls",
-		File:  "plugins/internal/outbox/caller.go",
+		File:  "plugins/server/internal/web/outbox/caller.go",
 		Old:   "(o.History != 0 || o.Made <= h.From)",
 		New:   "false",
 	}, {
 		Name: "whole: a recovery omits the end of the log", Rule: "copies",
 		Parts: "outside-calls,machine-recoveries",
-		File:  "plugins/server/internal/seeds/state.go",
+		File:  "plugins/server/internal/groups/seeds/state.go",
 		Old:   "if err == nil && (e.Kind == core.EntryCommand",
 		New:   "if err == nil && (e.Index < 10 || e.Index+20 < last) && (e.Kind == core.EntryCommand",
 	},

@@ -10,9 +10,10 @@ var settings = []Mutant{
 		New:  "level = max(level, core.LevelDirectory)",
 	}, {
 		Name: "settings: only a new machine is raised to the level of the cluster",
-		File: "plugins/internal/reconcile/leader.go", Parts: "whole-upgrade", Rule: "feature levels",
-		Old: "case s.FeatureLevel < r.level:",
-		New: "case s.FeatureLevel < r.level && g.State == directory.Creating:",
+		File: "plugins/server/internal/groups/reconcile/leader.go", Parts: "whole-upgrade",
+		Rule: "feature levels",
+		Old:  "case s.FeatureLevel < r.level:",
+		New:  "case s.FeatureLevel < r.level && g.State == directory.Creating:",
 	}, {
 		Name: "settings: an upgrade does not wait for the machines",
 		File: "cli/internal/cmd/cluster/upgrade/upgrade.go", Parts: "whole-upgrade",
@@ -41,7 +42,7 @@ var settings = []Mutant{
 		New: "case now.Cancelled:",
 	}, {
 		Name: "settings: a machine cannot get fewer replicas",
-		File: "plugins/internal/reconcile/leader.go", Parts: "whole-settings",
+		File: "plugins/server/internal/groups/reconcile/leader.go", Parts: "whole-settings",
 		Old: "(len(target)%2 == 0 || len(extra) > 1)",
 		New: "len(target)%2 == 0",
 	},

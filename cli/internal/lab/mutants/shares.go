@@ -1,7 +1,7 @@
 package main
 
 const (
-	guardPackage = "plugins/server/internal/guard"
+	guardPackage = "plugins/server/internal/serving/guard"
 	crowdPackage = "cli/internal/lab/crowd"
 )
 

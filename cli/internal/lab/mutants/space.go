@@ -1,7 +1,7 @@
 package main
 
 // capacityPath is the directory of the code that guards memory and disk.
-const capacityPath = "plugins/internal/capacity/"
+const capacityPath = "plugins/server/internal/storage/capacity/"
 
 // space breaks the rules that a machine cannot take the disk from the others, and that a full disk
 // has a way out.
@@ -9,7 +9,7 @@ var space = []Mutant{
 	{
 		Name: "space: the leader admits all growth",
 		File: capacityPath + "admit_disk.go",
-		Test: "TestTranscripts", Package: "plugins/internal/capacity",
+		Test: "TestTranscripts", Package: "plugins/server/internal/storage/capacity",
 		Old: "full := a.lackOfDisk(r, want); full == nil {",
 		New: "full := a.lackOfDisk(r, want); true {",
 	}, {
@@ -19,13 +19,13 @@ var space = []Mutant{
 		New: "heard.disk = nil",
 	}, {
 		Name: "space: deletions are refused like growth",
-		File: capacityPath + "command.go", Package: "plugins/internal/capacity",
+		File: capacityPath + "command.go", Package: "plugins/server/internal/storage/capacity",
 		Test: "TestTranscripts",
 		Old:  "return effect(c.Machine.Forecaster.ExpectedGrowth(c.Data))",
 		New:  "return grows",
 	}, {
 		Name: "space: waiting commands escape the quota",
-		File: "plugins/server/internal/guard/waiting.go", Package: "cli/internal/lab/whole",
+		File: "plugins/server/internal/serving/guard/waiting.go", Package: "cli/internal/lab/whole",
 		Test: "TestWaitingCommandsKeepToTheQuota",
 		Old:  "&& u.waiting > 0 && u.waiting+c.bytes > q.Bytes {",
 		New:  "&& u.waiting < 0 && u.waiting+c.bytes > q.Bytes {",

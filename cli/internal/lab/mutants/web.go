@@ -2,7 +2,7 @@ package main
 
 const (
 	httpAPI    = "transport/api/httpapi"
-	issuerKeys = "plugins/server/internal/issuer"
+	issuerKeys = "plugins/server/internal/serving/issuer"
 )
 
 // web breaks what browsers and issuers rely on, and what end users and readers must not see.
@@ -31,15 +31,17 @@ var web = []Mutant{
 		Old: "s.replies[i].claims.conflictsWith(from.claims)", New: "false",
 		Test: "TestResultIsReturnedOnlyForItsClaims", Package: "core/session",
 	}, {
-		Name: "the status has the error of a service", File: "plugins/internal/outbox/service.go",
+		Name:  "the status has the error of a service",
+		File:  "plugins/server/internal/web/outbox/service.go",
 		Old:   "errors.New(neterr.Reason(err))",
 		New:   "errors.New(neterr.Reason(err) + err.Error())",
 		Parts: "web", Rule: "private",
 	}, {
-		Name: "a script gets the address in an error page", File: "plugins/internal/outbox/service.go",
+		Name: "a script gets the address in an error page",
+		File: "plugins/server/internal/web/outbox/service.go",
 		Old:  "body = clean.redact(body)",
 		New:  "_ = clean.redact(body)",
-		Test: "TestOnlyASuccessMayQuoteTheAddress", Package: "plugins/internal/outbox",
+		Test: "TestOnlyASuccessMayQuoteTheAddress", Package: "plugins/server/internal/web/outbox",
 	}, {
 		Name: "an EventSource gets 503", File: httpAPI + "/eventsource.go",
 		Old:   "status >= http.StatusInternalServerError",
