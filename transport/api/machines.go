@@ -46,15 +46,14 @@ func OnMachine(
 func resolve(ctx context.Context, s core.Service, name string) (core.MachineService, error) {
 	host, ok := s.(core.Host)
 	if !ok {
-		return nil, noMachineError(fmt.Sprintf("there is no machine %s: this server has only the "+
-			"machine %s", name, core.DefaultMachine))
+		return nil, NoMachine("there is no machine %s: this server has only the machine %s",
+			name, core.DefaultMachine)
 	}
 	ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
 	defer cancel()
 	view, err := host.OnMachine(ctx, name)
 	if errors.Is(err, core.ErrNoMachine) {
-		return nil, noMachineError(fmt.Sprintf("there is no machine %s; see tidelock machine list",
-			name))
+		return nil, NoMachine("there is no machine %s; see tidelock machine list", name)
 	}
 	if err != nil && OutcomeOf(err).Carried != No { // whatever the host has tried, it was no request
 		return nil, fmt.Errorf("%w: find machine %s: %v", client.ErrUnavailable, name, err)
@@ -77,7 +76,11 @@ func unlessStranger(ctx context.Context, g core.Guard, name string, err error) e
 	return refusal
 }
 
-// noMachineError is a core.ErrNoMachine with a text of its own.
+// NoMachine returns a core.ErrNoMachine with a text of its own.
+func NoMachine(format string, args ...any) error {
+	return noMachineError(fmt.Sprintf(format, args...))
+}
+
 type noMachineError string
 
 func (e noMachineError) Error() string        { return string(e) }
@@ -298,10 +301,9 @@ func (ms *Machines) fateOf(m *Machine) error {
 	next, err := resolve(ms.ctx, ms.host, m.Name)
 	switch {
 	case errors.Is(err, core.ErrNoMachine):
-		return noMachineError(fmt.Sprintf("the machine %s was dropped", m.Name))
+		return NoMachine("the machine %s was dropped", m.Name)
 	case err == nil && next.History().ID != m.view.History().ID:
-		return noMachineError(fmt.Sprintf("the machine %s was replaced by another with the same name",
-			m.Name))
+		return NoMachine("the machine %s was replaced by another with the same name", m.Name)
 	}
 	return fmt.Errorf("%w: the machine %s is no longer served here", ErrStalled, m.Name)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/operate"
 )
 
 // machine implements the methods of the service Machine that are not in the table direct.
@@ -39,7 +40,7 @@ func (m *machine) Cluster(ctx context.Context, r *apipb.ClusterRequest) (*struct
 	if err := x.checkOperation(r.GetOperation()); err != nil {
 		return nil, err
 	}
-	c := api.Cluster{Service: x.machine.Service, Surveyor: m.server.node.Surveyor,
+	c := operate.Cluster{Service: x.machine.Service, Surveyor: m.server.node.Surveyor,
 		Guard: x.machine.Guard, Submit: x.do}
 	text, err := c.Do(ctx, r.GetOperation(), arguments)
 	if err != nil {

@@ -29,6 +29,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/apipb"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/operate"
 	"github.com/tidelock-raft/tidelock/transport/api/internal/pace"
 	"github.com/tidelock-raft/tidelock/transport/api/port"
 )
@@ -62,9 +63,9 @@ type Config struct {
 type Node struct {
 	MaxRequestBytes int // limit of an encoded call; zero: the node's limit
 	Log             *slog.Logger
-	Guard           core.Guard    // nil: there is no access control
-	Surveyor        *api.Surveyor // nil: other nodes are not asked for their status
-	Budget          *core.Budget  // nil: the server has its own budget
+	Guard           core.Guard        // nil: there is no access control
+	Surveyor        *operate.Surveyor // nil: other nodes are not asked for their status
+	Budget          *core.Budget      // nil: the server has its own budget
 }
 
 // Server is the API. It implements core.Server.

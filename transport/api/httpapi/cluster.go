@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/operate"
 )
 
 // sendJSON answers with a document of Go.
@@ -25,14 +25,14 @@ func (x *exchange) sendJSON(status int, document any) error {
 }
 
 // cluster returns the operations on the cluster for this request.
-func (x *exchange) cluster() api.Cluster {
-	return api.Cluster{
+func (x *exchange) cluster() operate.Cluster {
+	return operate.Cluster{
 		Service: x.machine.Service, Surveyor: x.server.node.Surveyor, Submit: x.do,
 		Guard: x.machine.Guard,
 	}
 }
 
-// cluster returns the handler of an operation of api.Cluster.
+// cluster returns the handler of an operation of operate.Cluster.
 func cluster(operation string) func(*exchange) error {
 	return func(x *exchange) error {
 		var arguments []byte

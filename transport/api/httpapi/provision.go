@@ -80,7 +80,7 @@ func (x *exchange) dropMachine() error {
 	return nil
 }
 
-// operateOnName carries out an operation of api.Cluster with the name in the path.
+// operateOnName carries out an operation of operate.Cluster with the name in the path.
 func (x *exchange) operateOnName(operation string, arguments object) ([]byte, error) {
 	arguments["name"] = x.request.PathValue(nameParameter)
 	data, err := json.Marshal(arguments)

@@ -1,9 +1,7 @@
-package api
+package operate
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // foundMachine is the answer to the operation machine. Its JSON form is stable.
@@ -31,7 +30,7 @@ func (c Cluster) findMachine(arguments []byte) ([]byte, error) {
 		return nil, err
 	}
 	if err := directory.CheckName(asked.Name); err != nil {
-		return nil, Malformed("%v", err)
+		return nil, api.Malformed("%v", err)
 	}
 	var d directory.Directory
 	err := c.askDirectory(directory.Request{Verb: directory.List, Name: asked.Name}, &d)
@@ -43,7 +42,7 @@ func (c Cluster) findMachine(arguments []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: machine %s is not restored yet", core.ErrBusy, asked.Name)
 	}
 	if g == nil {
-		return nil, noMachineError("there is no machine " + asked.Name)
+		return nil, api.NoMachine("there is no machine %s", asked.Name)
 	}
 	return marshal(foundMachine{g.Name, g.Creation(), g.State, g.Like})
 }
@@ -65,7 +64,7 @@ func (c Cluster) createMachine(arguments []byte) ([]byte, error) {
 	}
 	if asked.Replicas != nil {
 		if r.Replicas = *asked.Replicas; r.Replicas == 0 {
-			return nil, Malformed("replicas must be odd and from 1 to %d, got 0", directory.MaxReplicas)
+			return nil, api.Malformed("replicas must be odd and from 1 to %d, got 0", directory.MaxReplicas)
 		}
 	}
 	isCreated, err := c.provision(r)
@@ -92,7 +91,7 @@ func (c Cluster) dropMachine(arguments []byte) ([]byte, error) {
 		id, err := strconv.ParseUint(*asked.ID, 10, 64)
 		r.Group = core.GroupID(id)
 		if err != nil || id == 0 {
-			return nil, Malformed("id must be the id of a machine, got %.80q", *asked.ID)
+			return nil, api.Malformed("id must be the id of a machine, got %.80q", *asked.ID)
 		}
 	}
 	isDropped, err := c.provision(r)
@@ -108,26 +107,14 @@ func (c Cluster) dropMachine(arguments []byte) ([]byte, error) {
 // provision carries out a directory.Provision or Deprovision, and returns Outcome.Changed.
 func (c Cluster) provision(r directory.Request) (bool, error) {
 	if _, err := directory.DecodeRequest(directory.Encode(r)); err != nil {
-		return false, Malformed("%v", err)
+		return false, api.Malformed("%v", err)
 	}
 	var outcome directory.Outcome
 	err := c.askDirectory(r, &outcome)
 	if f, ok := errors.AsType[*core.Failure](err); ok && f.Code == directory.CodeNotFound {
-		err = noMachineError(f.Message)
+		err = api.NoMachine("%s", f.Message)
 	}
 	return outcome.Changed, err
-}
-
-// withKey adds an idempotency key to a directory.Provision. It reports whether the request takes a
-// key; a drop and a listing ignore it.
-func withKey(request []byte, key string) (_ []byte, ok bool) {
-	r, err := directory.DecodeRequest(request)
-	if err != nil || r.Verb != directory.Provision {
-		return request, r.Verb == directory.Deprovision || r.Verb == directory.List && r.Name != ""
-	}
-	digest := sha256.Sum256([]byte(key)) // JSON would change a key that is not UTF-8
-	r.Key = hex.EncodeToString(digest[:])
-	return directory.Encode(r), true
 }
 
 // decodeArguments decodes one JSON object without unknown fields. fields names them for a message.
@@ -135,10 +122,10 @@ func decodeArguments(arguments []byte, into any, fields string) error {
 	decoder := json.NewDecoder(bytes.NewReader(orEmpty(arguments)))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(into); err != nil {
-		return Malformed("the arguments must be a JSON object with %s: %.200v", fields, err)
+		return api.Malformed("the arguments must be a JSON object with %s: %.200v", fields, err)
 	}
 	if _, err := decoder.Token(); err != io.EOF {
-		return Malformed("the arguments must be one JSON object")
+		return api.Malformed("the arguments must be one JSON object")
 	}
 	return nil
 }

@@ -1,4 +1,9 @@
-package api
+// Package operate carries out the operations on a cluster that the HTTP and gRPC APIs offer: its
+// status, the findings of cluster why, and changes of members and machines. It stands apart from
+// package api so that the Go client, which imports that package, does not link the findings.
+//
+// Read next: Cluster.Do.
+package operate
 
 import (
 	"bytes"
@@ -9,6 +14,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
+	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
@@ -65,8 +71,8 @@ func (c Cluster) Do(ctx context.Context, operation string, arguments []byte) ([]
 	case "drop-machine":
 		return c.dropMachine(arguments)
 	}
-	return nil, Malformed("unknown operation %q; operations: status, members, nodes, why, health, "+
-		"change, transfer, resync, machines, upgrade, set-machine, machine, create-machine, "+
+	return nil, api.Malformed("unknown operation %q; operations: status, members, nodes, why, "+
+		"health, change, transfer, resync, machines, upgrade, set-machine, machine, create-machine, "+
 		"drop-machine", operation)
 }
 
@@ -108,7 +114,7 @@ func (c Cluster) status(
 
 // survey answers with a document that is made from the status of all nodes.
 func (c Cluster) survey(ctx context.Context, document func(*diagnose.View) any) ([]byte, error) {
-	if err := Authorize(ctx, c.Guard, access.Operation("status")); err != nil {
+	if err := api.Authorize(ctx, c.Guard, access.Operation("status")); err != nil {
 		return nil, err
 	}
 	v, err := c.Surveyor.view(ctx, c.Service)
@@ -138,7 +144,7 @@ func (c Cluster) transfer(ctx context.Context, arguments []byte) ([]byte, error)
 	}
 	t, err := core.DecodeTransfer(orEmpty(rest))
 	if err != nil {
-		return nil, Malformed("%v", err)
+		return nil, api.Malformed("%v", err)
 	}
 	return c.survey(ctx, func(v *diagnose.View) any {
 		if v.Leader == nil {
@@ -155,14 +161,14 @@ func (c Cluster) resync(ctx context.Context, arguments []byte) ([]byte, error) {
 		return nil, err
 	}
 	if len(rest) > 0 {
-		return nil, Malformed("resync accepts only the argument plan")
+		return nil, api.Malformed("resync accepts only the argument plan")
 	}
 	if !isPlan {
 		return c.change(core.RequestResync, nil)
 	}
 	id := c.Service.Status().Node
 	if id == 0 {
-		return nil, Malformed("resync must be sent to a node, not to a gateway")
+		return nil, api.Malformed("resync must be sent to a node, not to a gateway")
 	}
 	return c.survey(ctx, func(v *diagnose.View) any { return v.PlanResync(id) })
 }
@@ -187,10 +193,10 @@ func cutPlan(arguments []byte) (rest []byte, isPlan bool, err error) {
 	}
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(orEmpty(arguments), &fields) != nil {
-		return nil, false, Malformed("the arguments must be a JSON object")
+		return nil, false, api.Malformed("the arguments must be a JSON object")
 	}
 	if plan, ok := fields["plan"]; ok && json.Unmarshal(plan, &isPlan) != nil {
-		return nil, false, Malformed("plan must be true or false")
+		return nil, false, api.Malformed("plan must be true or false")
 	}
 	delete(fields, "plan")
 	if len(fields) > 0 {
@@ -226,7 +232,7 @@ func health(do Submit) ([]byte, error) {
 		Leader string     `json:"leader"`
 		Index  core.Index `json:"index"` // the index of the committed entry
 		TookUS int64      `json:"took_us"`
-	}{NodeName(reply.Leader), reply.Index, time.Since(began).Microseconds()})
+	}{api.NodeName(reply.Leader), reply.Index, time.Since(began).Microseconds()})
 }
 
 // marshal returns the JSON of a document of Go.

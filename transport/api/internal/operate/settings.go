@@ -1,4 +1,4 @@
-package api
+package operate
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/transport/api"
 )
 
 // upgraded is the answer to the operation upgrade. Its JSON form is stable.
@@ -25,9 +26,9 @@ func (c Cluster) upgrade(ctx context.Context, arguments []byte) ([]byte, error) 
 		return nil, err
 	}
 	if len(rest) > 0 {
-		return nil, Malformed("upgrade accepts only the argument plan")
+		return nil, api.Malformed("upgrade accepts only the argument plan")
 	}
-	if err := Authorize(ctx, c.Guard, access.Operation("change")); err != nil {
+	if err := api.Authorize(ctx, c.Guard, access.Operation("change")); err != nil {
 		return nil, err
 	}
 	out := upgraded{FeatureLevel: core.NewestFeatureLevel(), Plan: isPlan, Left: []directory.Lag{}}
@@ -68,22 +69,22 @@ func (c Cluster) setMachine(arguments []byte) ([]byte, error) {
 	decoder := json.NewDecoder(bytes.NewReader(orEmpty(arguments)))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&asked); err != nil {
-		return nil, Malformed("the arguments must be a JSON object with name, and any of max_size "+
+		return nil, api.Malformed("the arguments must be a JSON object with name, and any of max_size "+
 			"(bytes), replicas and nodes: %.200v", err)
 	}
 	if _, err := decoder.Token(); err != io.EOF {
-		return nil, Malformed("the arguments must be one JSON object")
+		return nil, api.Malformed("the arguments must be one JSON object")
 	}
 	r := directory.Request{Verb: directory.Set, Name: asked.Name, MaxSize: asked.MaxSize}
 	r.Nodes = asked.Nodes
 	if asked.Replicas != nil {
 		if r.Replicas = *asked.Replicas; r.Replicas == 0 {
-			return nil, Malformed("replicas must be odd and from 1 to %d, got 0", directory.MaxReplicas)
+			return nil, api.Malformed("replicas must be odd and from 1 to %d, got 0", directory.MaxReplicas)
 		}
 	}
 	data := directory.Encode(r)
 	if _, err := directory.DecodeRequest(data); err != nil {
-		return nil, Malformed("%v", err)
+		return nil, api.Malformed("%v", err)
 	}
 	reply, err := c.Submit(core.RequestDirectory, data)
 	var g directory.Group

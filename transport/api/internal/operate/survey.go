@@ -1,4 +1,4 @@
-package api
+package operate
 
 import (
 	"context"
@@ -8,36 +8,23 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/transport/api"
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
-const (
-	// statusTime is how long a survey waits for the status of a node.
-	statusTime = 2 * time.Second
-	// maxSurveys bounds the surveys under way, each of which connects to all nodes.
-	maxSurveys = 16
-)
-
-// StatusFunc requests the status of the node at an address for clients. Calls may overlap.
-type StatusFunc func(ctx context.Context, endpoint string) (core.NodeStatus, error)
-
-// Status implements diagnose.Client.
-func (f StatusFunc) Status(ctx context.Context, endpoint string) (core.NodeStatus, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusTime)
-	defer cancel()
-	return f(ctx, endpoint)
-}
+// maxSurveys bounds the surveys under way, each of which connects to all nodes.
+const maxSurveys = 16
 
 // Surveyor collects the status of all nodes of a cluster. A nil Surveyor asks no other node.
 type Surveyor struct {
-	statusAt  StatusFunc
+	statusAt  api.StatusFunc
 	endpoints []diagnose.Node
 	running   chan struct{} // semaphore: one element per running survey
 }
 
 // NewSurveyor returns a Surveyor, or nil if statusAt is nil. A gateway gives the addresses of its
 // nodes as endpoints, with their ids or zero. A node gives none, and begins with its own status.
-func NewSurveyor(statusAt StatusFunc, endpoints map[string]core.NodeID) *Surveyor {
+func NewSurveyor(statusAt api.StatusFunc, endpoints map[string]core.NodeID) *Surveyor {
 	if statusAt == nil {
 		return nil
 	}

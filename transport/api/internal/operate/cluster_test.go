@@ -1,4 +1,4 @@
-package api_test
+package operate_test
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/transport/api"
+	"github.com/tidelock-raft/tidelock/transport/api/internal/operate"
 )
 
 // member is one of three nodes: node 1 leads, and node 3 is down. Zero is a gateway.
@@ -37,7 +37,7 @@ func (m member) Status() core.NodeStatus {
 }
 
 // clusterAt returns the operations of a member. Node 3 never answers.
-func clusterAt(t *testing.T, m member, endpoints map[string]core.NodeID) api.Cluster {
+func clusterAt(t *testing.T, m member, endpoints map[string]core.NodeID) operate.Cluster {
 	statusAt := func(ctx context.Context, endpoint string) (core.NodeStatus, error) {
 		var other member
 		if _, err := fmt.Sscanf(endpoint, "api%d:7", &other); err != nil || other == m {
@@ -48,7 +48,7 @@ func clusterAt(t *testing.T, m member, endpoints map[string]core.NodeID) api.Clu
 		}
 		return other.Status(), ctx.Err()
 	}
-	return api.Cluster{Service: m, Surveyor: api.NewSurveyor(statusAt, endpoints),
+	return operate.Cluster{Service: m, Surveyor: operate.NewSurveyor(statusAt, endpoints),
 		Submit: func(kind core.RequestKind, data []byte) (core.Reply, error) {
 			return core.Reply{}, fmt.Errorf("submitted %d %s", kind, data)
 		}}
@@ -61,7 +61,7 @@ func TestNodesAndGatewaysGiveTheSameDiagnosis(t *testing.T) {
 			if err != nil || !strings.Contains(string(want), `"down","severity":"error","nodes":[3]`) {
 				t.Fatalf("%s: got %s, %v, want that node 3 is down", operation, want, err)
 			}
-			for name, c := range map[string]api.Cluster{
+			for name, c := range map[string]operate.Cluster{
 				"follower":              clusterAt(t, 2, nil),
 				"gateway with one node": clusterAt(t, 0, map[string]core.NodeID{"api2:7": 2}),
 				"gateway without ids":   clusterAt(t, 0, map[string]core.NodeID{"api1:7": 0, "api3:7": 0}),
@@ -139,8 +139,9 @@ func TestGatewayAsksItsMembersIfItsNameLeadsToAStranger(t *testing.T) {
 		s.Peers = nil
 		return s, nil
 	}
-	c := api.Cluster{
-		Service: inHistory{0, 7}, Surveyor: api.NewSurveyor(statusAt, map[string]core.NodeID{"db:7": 0}),
+	c := operate.Cluster{
+		Service:  inHistory{0, 7},
+		Surveyor: operate.NewSurveyor(statusAt, map[string]core.NodeID{"db:7": 0}),
 	}
 	got, err := c.Do(t.Context(), "nodes", nil)
 	for id := 1; id <= 3; id++ {
