@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // The iterations of PBKDF2 for a password.
@@ -100,17 +101,17 @@ func TokenUser(secret string) string {
 	return rest[:max(0, strings.LastIndexByte(rest, '.'))]
 }
 
+var (
+	wholeToken = quote.Pattern(tokenPattern(1))
+	cutToken   = quote.Pattern(tokenPattern(1) + `|\b` + tokenPattern(0.5))
+)
+
 // FindTokens returns the parts of a text that have the form of a token or of a JWT.
-func FindTokens(text string) []string {
-	return regexp.MustCompile(tokenPattern(1)).FindAllString(text, -1)
-}
+func FindTokens(text string) []string { return wholeToken().FindAllString(text, -1) }
 
 // HideTokens replaces the tokens and JWTs in a text by "(a token)". An error may quote only the
 // start of a value, so at the start of a word, half of the secret is enough.
-func HideTokens(text string) string {
-	pattern := tokenPattern(1) + `|\b` + tokenPattern(0.5)
-	return regexp.MustCompile(pattern).ReplaceAllString(text, "(a token)")
-}
+func HideTokens(text string) string { return cutToken().ReplaceAllString(text, "(a token)") }
 
 // tokenPattern matches tokens and JWTs that have at least a given share of their secret.
 func tokenPattern(share float64) string {
