@@ -11,6 +11,8 @@
 //
 // RAFT_PLAN stops a new command unless it has connect.PlanFlag, or program/plan.go lists it.
 //
+// A flag refuses a token unless it is declared by args.Data.
+//
 // These folders do not have the name of their command:
 //
 //	acceptreplay     accept-replay

@@ -112,17 +112,6 @@ func readCredentials(c *cli.Context, who Context) (from core.Credentials, err er
 	return from, err
 }
 
-// CheckNoToken returns exit.ErrUsage if a setting that names a node or a user has a token. Reports
-// print these settings, and host names cross the network in clear. The error ends with nextStep.
-func CheckNoToken(c *cli.Context, nextStep string) error {
-	for _, flag := range []string{"endpoints", "nodes", "cluster", "tls.name", "user"} {
-		if len(access.FindTokens(c.String(flag))) > 0 {
-			return exit.Usagef("--%s is not kept secret, so it must not be a token; %s", flag, nextStep)
-		}
-	}
-	return nil
-}
-
 // ParseToken returns a token without the spaces around it. A token that was copied together with
 // other text is an error.
 func ParseToken(text string) (string, error) {

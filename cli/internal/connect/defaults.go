@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -63,7 +64,9 @@ func (o *Options) useOwnDefaults(
 		from.TokenFile = o.localToken(c, from)
 	} else {
 		source = "context " + name
-		from, err = all.Find(name)
+		if from, err = all.Find(name); err == nil {
+			err = from.check(name)
+		}
 	}
 	if err != nil {
 		return secrets, "", err
@@ -116,6 +119,18 @@ func (x Context) Flags() map[string]string {
 	return flags
 }
 
+// check refuses a saved context that has a token in place of the value of a flag.
+func (x Context) check(name string) error {
+	values := x.Flags()
+	for _, flag := range slices.Sorted(maps.Keys(values)) {
+		if err := args.Check(nil, flag+" of the context "+name, values[flag]); err != nil {
+			return args.WithNextStep(err, fmt.Sprintf("replace it with tidelock context add %s --force "+
+				"--%s VALUE", name, flag))
+		}
+	}
+	return nil
+}
+
 // without removes the values that do not go with those that are given: the key of another
 // certificate, or the secret of another user.
 func (x Context) without(c *cli.Context) Context {
@@ -151,7 +166,13 @@ func (o Options) localNode(c *cli.Context) (Context, error) {
 	case o.Files.Node == "":
 		return Context{}, nil
 	}
+	if err := args.Check(nil, configVariable, o.Files.Node); err != nil {
+		return Context{}, err
+	}
 	node, err := configfile.ReadClient(o.Files.Node)
+	if _, hasNextStep := errors.AsType[*args.TokenError](err); hasNextStep {
+		return Context{}, err
+	}
 	var endpoints []Endpoint
 	if err == nil && len(node.Endpoints) > 0 {
 		if endpoints, err = ParseEndpoints(strings.Join(node.Endpoints, ",")); err != nil {

@@ -32,7 +32,7 @@ func Commands(heading string, commands ...*cli.Command) []*cli.Command {
 // Flags puts flags under a heading of --help, and returns them.
 func Flags(heading string, flags ...cli.Flag) []cli.Flag {
 	for _, f := range flags { // each type of flag has the field, and none has a method that sets it
-		reflect.ValueOf(f).Elem().FieldByName("Category").SetString(heading)
+		reflect.ValueOf(args.Plain(f)).Elem().FieldByName("Category").SetString(heading)
 	}
 	return flags
 }

@@ -68,10 +68,11 @@ func TestRun(t *testing.T) {
 		{"echo quiet", exit.Refused, "", ""},
 		{"echo --times x", exit.Usage, "",
 			"p: --times must be an integer such as 1000, got \"x\"\nTry: p echo --help\n"},
-		{"echo --times=tl.a.b.ABCDEFGHIJKLMNOPQRSTUVW234", exit.Usage, "",
-			"p: --times must be an integer such as 1000, got \"(a token)\"\nTry: p echo --help\n"},
 		{"echo --times eyJhbGc.eyJzdWI." + strings.Repeat("s", 43), exit.Usage, "",
-			"p: --times must be an integer such as 1000, got \"(a token)\"\nTry: p echo --help\n"},
+			"p: --times is not kept secret, so it must not contain a token; remove the token from it\n" +
+				"Try: p echo --help\n"},
+		{"tl.a.b.ABCDEFGHIJKLMNOPQRSTUVW234", exit.Usage, "",
+			"p: unknown command \"(a token)\"; commands: echo\nTry: p --help\n"},
 		{"ehco", exit.Usage, "", "p: unknown command \"ehco\"; did you mean p echo?\nTry: p --help\n"},
 	} {
 		t.Run(c.line, func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -73,10 +74,11 @@ func New(env connect.Env) *cli.Command {
 				Usage: "`NUMBER` of requests per second, in an open loop"},
 			&cli.IntFlag{Name: "reads", DefaultText: "0, or 100 with --query and without --call",
 				Usage: "`PERCENT` of requests that are queries"},
-			&cli.StringFlag{Name: "call", DefaultText: "put {key} {value}",
+			args.Data(&cli.StringFlag{Name: "call", DefaultText: "put {key} {value}",
 				Usage: "`WORDS` of the command: name and arguments as for tidelock call; {key} is a " +
-					"random key and {value} the value"},
-			&cli.StringFlag{Name: "query", DefaultText: "get {key}", Usage: "`WORDS` of the query"},
+					"random key and {value} the value"}),
+			args.Data(&cli.StringFlag{Name: "query", DefaultText: "get {key}",
+				Usage: "`WORDS` of the query"}),
 		)...),
 		Action: func(c *cli.Context) error {
 			o, err := parse(env, c)
@@ -101,8 +103,8 @@ func loadFlags() []cli.Flag {
 		&cli.DurationFlag{Name: "warm-up", Value: 2 * time.Second,
 			Usage: "unmeasured warm-up `TIME` before each run"},
 		&cli.IntFlag{Name: "keys", Value: 100_000, Usage: "`NUMBER` of distinct keys"},
-		&cli.StringFlag{Name: "prefix", Value: defaultPrefix,
-			Usage: "`TEXT` before the 8 digits of each key; existing keys of that form are overwritten"},
+		args.Data(&cli.StringFlag{Name: "prefix", Value: defaultPrefix,
+			Usage: "`TEXT` before the 8 digits of each key; existing keys of that form are overwritten"}),
 		&cli.IntFlag{Name: "size", Value: 128, Usage: "size of each value in `BYTES`"},
 		&cli.BoolFlag{Name: "json", Usage: "same as --output json"},
 	)

@@ -19,7 +19,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/core/access"
 )
 
 // namePattern matches the name of a context.
@@ -44,7 +43,7 @@ func newAdd(env connect.Env) *cli.Command {
 		if _, ok := saved[f.Names()[0]]; !ok {
 			continue
 		}
-		switch f := f.(type) {
+		switch f := args.Plain(f).(type) {
 		case *cli.StringFlag:
 			f.EnvVars = nil
 		case *cli.BoolFlag:
@@ -64,9 +63,8 @@ func newAdd(env connect.Env) *cli.Command {
 
 func add(c *cli.Context, path string, s program.Streams) (connect.Result, error) {
 	name := c.Args().First()
-	if len(access.FindTokens(name)) > 0 {
-		return nil, exit.Usagef("the name of a context is printed, so it must not be a token; give " +
-			"the token with --token-stdin")
+	if err := args.Check(nil, "the name of a context", name); err != nil {
+		return nil, args.WithNextStep(err, "give the token with --token-stdin")
 	}
 	if !regexp.MustCompile(namePattern).MatchString(name) || name == connect.NoContext {
 		return nil, exit.Usagef("the name of a context has up to 64 letters, digits and ._@-, and is "+
@@ -145,9 +143,6 @@ func parse(c *cli.Context) (x connect.Context, err error) {
 	x = connect.Context{
 		Endpoints: c.String("endpoints"), Cluster: c.String("cluster"), TLS: c.Bool("tls"),
 		ServerName: c.String("tls.name"), User: c.String("user"),
-	}
-	if err := connect.CheckNoToken(c, "give the token with --token-stdin"); err != nil {
-		return x, err
 	}
 	if _, err := connect.ParseEndpoints(x.Endpoints); err != nil {
 		return x, err

@@ -15,6 +15,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
@@ -112,7 +113,7 @@ func change(path, name string, edit func(*connect.Contexts) error) (connect.Resu
 	if err != nil {
 		return nil, err
 	}
-	result := changed{name, all.Current}
+	result := changed{access.HideTokens(name), access.HideTokens(all.Current)}
 	if all.Current == "" {
 		result.Current = connect.NoContext
 	}

@@ -259,17 +259,31 @@ func TestErrorsHideACutTokenAndOneFromTheEnvironment(t *testing.T) {
 	h := newHost(t)
 	h.run("context use "+token, exit.Usage, `there is no context "(a token)"`)
 	t.Setenv("RAFT_CONTEXT", token)
-	h.run("probe", exit.Usage, `there is no context "(a token)"`)
+	h.run("context show", exit.Usage, `there is no context "(a token)"`)
 }
 
-func TestCommandRefusesATokenAsTheNameOfANodeOrUser(t *testing.T) {
+func TestSavedTokenIsRefusedAndNotPrinted(t *testing.T) {
 	const token = "tl.ada.ABCDEFGHIJKLMNOPQRSTUVW234"
 	h := newHost(t)
-	for _, flag := range []string{"--endpoints", "--cluster", "--tls.name", "--user"} {
-		h.run("probe "+flag+" "+token, exit.Usage, flag+" is not kept secret")
+	h.run("context add a", exit.OK, "") // creates the directory
+	for flag := range (connect.Context{}).Flags() {
+		key := strings.NewReplacer(".", "_", "-", "_").Replace(flag)
+		h.write(h.files.Contexts, fmt.Sprintf(`{"contexts": {"a": {%q: %q}, %[2]q: {}}}`, key, token))
+		out := h.run("probe --context a", exit.Usage, flag+" of the context a is not kept secret")
+		for _, line := range []string{"list", "list --output json", "show a", "remove " + token} {
+			out += h.run("context "+line, exit.OK, "(a token)")
+		}
+		if strings.Contains(out, token) {
+			t.Errorf("%s: the token is printed: %s", flag, out)
+		}
 	}
-	t.Setenv("RAFT_TLS_NAME", token)
-	h.run("probe", exit.Usage, "--tls.name is not kept secret")
+}
+
+func TestClientRefusesATokenInTheFileOfANode(t *testing.T) {
+	h := newHost(t)
+	h.write(h.files.Node, "peer-apis = 1=tl.ada.ABCDEFGHIJKLMNOPQRSTUVW234:1")
+	h.run("probe", exit.Usage, "node.ini:1: peer-apis is not kept secret, so it must not contain a "+
+		"token; remove the token from it\n")
 }
 
 func TestTokenWithOtherTextIsRefused(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
@@ -28,13 +29,20 @@ type shown struct {
 // inUse returns the name of the context that commands use without a flag.
 func inUse(all connect.Contexts) string { return cmp.Or(os.Getenv("RAFT_CONTEXT"), all.Current) }
 
-// describe returns a context that exists, without its secrets.
+// describe returns a context that exists, without its secrets. The file may also have a token in
+// another setting.
 func describe(all connect.Contexts, name string) shown {
 	s := shown{name, name == inUse(all), all.ByName[name]}
 	for _, secret := range []*string{&s.Password, &s.Token} {
 		if *secret != "" {
 			*secret = hidden
 		}
+	}
+	for _, text := range []*string{
+		&s.Name, &s.Endpoints, &s.Cluster, &s.Machine, &s.CA, &s.Cert, &s.Key, &s.ServerName, &s.User,
+		&s.PasswordFile, &s.TokenFile,
+	} {
+		*text = access.HideTokens(*text)
 	}
 	return s
 }

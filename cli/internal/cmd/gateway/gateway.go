@@ -116,9 +116,6 @@ func parse(s program.Streams, c *cli.Context) (o Options, err error) {
 	if o.APIs, err = node.ConfigureGateway(c); err != nil {
 		return o, err
 	}
-	if err = connect.CheckNoToken(c, "give the token to the clients of the gateway"); err != nil {
-		return o, err
-	}
 	if o.Nodes, err = connect.ParseEndpoints(c.String("nodes")); err != nil {
 		return o, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment"
@@ -55,9 +56,10 @@ func newExplain(env connect.Env) *cli.Command {
 				DefaultText: fmt.Sprint(rerun.DefaultLimit, "; in JSON, all"),
 				Usage:       "print at most this `NUMBER` of lines, and count the rest"},
 			&cli.StringFlag{Name: "collection", Usage: "`NAME` of the collection that has the row"},
-			&cli.StringFlag{Name: "key", DefaultText: "that of a state.value",
-				Usage: "`KEY` of the row; 7 is an integer, '\"7\"' and seven are strings"},
-			&cli.StringFlag{Name: "owner", Usage: "`KEY` of the row that owns it, in a map within rows"}),
+			args.Data(&cli.StringFlag{Name: "key", DefaultText: "that of a state.value",
+				Usage: "`KEY` of the row; 7 is an integer, '\"7\"' and seven are strings"}),
+			args.Data(&cli.StringFlag{Name: "owner",
+				Usage: "`KEY` of the row that owns it, in a map within rows"})),
 		Action: func(c *cli.Context) (err error) {
 			o := explainOptions{script: c.String("script"), limit: c.Int("limit"), again: againOf(c)}
 			if o.limit < 1 || o.limit > maxLimit {

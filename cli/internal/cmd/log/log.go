@@ -17,6 +17,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment/source"
@@ -148,8 +149,8 @@ func replayFlags() []cli.Flag {
 		program.OutputFlag(),
 		&cli.StringFlag{Name: "query",
 			Usage: "run this `QUERY` of the machine; its arguments follow SOURCE"},
-		&cli.StringFlag{Name: "eval",
-			Usage: "run this `LUA` or FILE.lua on the state, as script eval does"},
+		args.Data(&cli.StringFlag{Name: "eval",
+			Usage: "run this `LUA` or FILE.lua on the state, as script eval does"}),
 		&cli.StringFlag{Name: "save", Usage: "write a named machine's state to the backup `FILE`"},
 		&cli.BoolFlag{Name: "to-end", DisableDefaultText: true,
 			Usage: "replay all entries, even those not known to be committed"},

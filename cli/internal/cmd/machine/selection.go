@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -65,11 +66,13 @@ func newList(env connect.Env) *cli.Command {
 
 // selectionFlags have the names of diagnose.SelectionParameters.
 func selectionFlags() []cli.Flag {
-	text := func(name, usage string) cli.Flag { return &cli.StringFlag{Name: name, Usage: usage} }
+	text := func(name, usage string) *cli.StringFlag {
+		return &cli.StringFlag{Name: name, Usage: usage}
+	}
 	return []cli.Flag{
 		text("state", "only machines in one of these `STATES`, separated by commas; degraded "+
 			"selects those with a replica that does not answer"),
-		text("node", "only machines with a replica on the node with this `ID`"),
+		args.NodeID(text("node", "only machines with a replica on the node with this `ID`")),
 		text("script", "only machines whose script has this `NAME`"),
 		text("version", "only machines whose script has this `VERSION`, such as 3, '<3' or '!=3'"),
 		text("hash", "only machines whose script has a hash that begins with these `DIGITS`"),

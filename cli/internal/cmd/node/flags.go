@@ -35,10 +35,10 @@ func flags() []cli.Flag {
 
 func identityFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.Uint64Flag{
+		args.NodeID(&cli.Uint64Flag{
 			Name: "id", EnvVars: variable("id"), DefaultText: "required without discover",
 			Usage: "`ID` of this node: a positive number, never reused",
-		},
+		}),
 		text("peers", "", "none", "the other nodes of a new cluster: a `LIST` of id or id=host:port"),
 		text("join", "", "none", "nodes of a running cluster to join: a `LIST` as for --peers"),
 		text("discover", "", "none", "find id and peers by a DNS name with several addresses, or a "+
@@ -89,7 +89,8 @@ func addressFlags() []cli.Flag {
 
 func dataFlags() []cli.Flag {
 	return []cli.Flag{
-		text("script", "", "kv", "Lua `FILE` of the machine, or redis; same as --machine.lua.script"),
+		args.Input(text("script", "", "kv",
+			"Lua `FILE` of the machine, or redis; same as --machine.lua.script"), "kv", "redis"),
 		text("machine", defaults.Machine, "", "machine `PLUGIN` to replicate"),
 		text("data", "", "data/node<id>",
 			"data `DIRECTORY`; with --discover and no --id, the parent of node<id>"),
@@ -156,7 +157,7 @@ func logFlags() []cli.Flag {
 }
 
 // text returns a flag of a string. shown describes a default that is not a value.
-func text(name, value, shown, usage string) cli.Flag {
+func text(name, value, shown, usage string) *cli.StringFlag {
 	return &cli.StringFlag{
 		Name: name, Value: value, DefaultText: shown, Usage: usage, EnvVars: variable(name),
 	}

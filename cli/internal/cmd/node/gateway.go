@@ -148,16 +148,11 @@ func gatewayValues(file *configfile.File) (values map[string]string, err error) 
 	return values, nil
 }
 
-// fileKeys returns the names of all flags that a configuration file may set.
-func fileKeys() (names []string) {
-	add := func(prefix string, flags []cli.Flag) {
-		for _, f := range flags {
-			if name := f.Names()[0]; name != "config" {
-				names = append(names, prefix+name)
-			}
-		}
-	}
-	add("", Flags())
-	add(gatewayPrefix, GatewayFlags())
-	return slices.Concat(names, serviceKeys, issuerKeys, webhookKeys)
+// fileKeys returns all keys that a configuration file may set.
+func fileKeys() []configfile.Known {
+	keys := slices.Concat(configfile.Keys("", Flags()...),
+		configfile.Keys(gatewayPrefix, GatewayFlags()...), serviceKeys(), issuerKeys(), webhookKeys())
+	return slices.DeleteFunc(keys, func(k configfile.Known) bool {
+		return k.Flag.Names()[0] == "config"
+	})
 }

@@ -5,14 +5,20 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/config/configfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-// issuerKeys are the keys of the sections [issuer.NAME].
-var issuerKeys = []string{
-	"issuer.*.url", "issuer.*.audience", "issuer.*.claims", "issuer.*.keys_url", "issuer.*.ca_file",
-	"issuer.*.accept_client_id",
+// issuerKeys returns the keys of the sections [issuer.NAME]. Some issuers want an API key, which is
+// a JWT, in keys_url.
+func issuerKeys() []configfile.Known {
+	key := configfile.Text
+	return configfile.Keys("issuer.*.",
+		key("url"), key("audience"), key("claims"), args.Data(key("keys_url")),
+		args.Input(key("ca_file")), key("accept_client_id"),
+	)
 }
 
 // issuers returns the issuers of the file.

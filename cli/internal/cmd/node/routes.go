@@ -26,18 +26,21 @@ func routeFlags() []cli.Flag {
 		text("routes.proxies", "", "none", "`LIST` of networks whose X-Forwarded-For is believed"),
 		text("routes.rate", "", "commands=500,queries=5000,host=300,webhooks=1000",
 			"requests per second for routes: a `LIST` of name=number or name=off, or off"),
-		text("routes.tls.cert", "", "no TLS", "certificate `FILE` of the port for routes"),
-		text("routes.tls.key", "", "", "private key `FILE` of the certificate"),
-		text("routes.tls.ca", "", "none", "CA `FILE` for verifying clients of routes"),
+		args.Input(text("routes.tls.cert", "", "no TLS", "certificate `FILE` of the port for routes")),
+		args.Input(text("routes.tls.key", "", "", "private key `FILE` of the certificate")),
+		args.Input(text("routes.tls.ca", "", "none", "CA `FILE` for verifying clients of routes")),
 		text("routes.tls.mode", "", "required", "TLS `MODE` for routes: required, mutual (mTLS) or "+
 			"optional"),
 	}
 }
 
-// webhookKeys are the keys of the sections [webhook.NAME].
-var webhookKeys = []string{
-	"webhook.*.scheme", "webhook.*.secret_file", "webhook.*.machines", "webhook.*.header",
-	"webhook.*.prefix", "webhook.*.encoding", "webhook.*.id_header",
+// webhookKeys returns the keys of the sections [webhook.NAME].
+func webhookKeys() []configfile.Known {
+	key := configfile.Text
+	return configfile.Keys("webhook.*.",
+		key("scheme"), args.Input(key("secret_file")), key("machines"), key("header"), key("prefix"),
+		key("encoding"), key("id_header"),
+	)
 }
 
 // routes returns the configuration of the port for routes.

@@ -8,17 +8,21 @@ import (
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/config/configfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
-// serviceKeys are the keys of the sections [service.NAME]. They are no flags, so that a URL with a
-// secret appears neither in a list of processes nor in /v1/debug/config.
-var serviceKeys = []string{
-	"service.*.url", "service.*.method", "service.*.encoding", "service.*.headers_file",
-	"service.*.secret_file", "service.*.ca_file", "service.*.timeout", "service.*.allow",
-	"service.*.headers", "service.*.machines", "service.*.parallel", "service.*.final",
-	"service.*.keeps_keys", "service.*.rate",
+// serviceKeys returns the keys of the sections [service.NAME]. They are no flags, so that a URL
+// with a secret appears neither in a list of processes nor in /v1/debug/config.
+func serviceKeys() []configfile.Known {
+	key := configfile.Text
+	return configfile.Keys("service.*.",
+		args.Data(key("url")), key("method"), key("encoding"), args.Input(key("headers_file")),
+		args.Input(key("secret_file")), args.Input(key("ca_file")), key("timeout"), key("allow"),
+		key("headers"), key("machines"), key("parallel"), key("final"), key("keeps_keys"),
+		key("rate"),
+	)
 }
 
 // services returns the outside services of the file.

@@ -71,10 +71,10 @@ func newUser(env connect.Env) *cli.Command {
 
 func passwordFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{
+		args.Data(&cli.StringFlag{
 			Name: "password", DefaultText: "standard input",
 			Usage: "the new `PASSWORD`; other users of this computer can see it in the process list",
-		},
+		}),
 		&cli.BoolFlag{Name: "no-password", Usage: "the user has only tokens or a certificate"},
 	}
 }

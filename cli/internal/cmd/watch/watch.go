@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -56,9 +57,9 @@ func New(env connect.Env) *cli.Command {
 		}, &cli.Uint64Flag{
 			Name: "count", EnvVars: []string{"RAFT_COUNT"}, DefaultText: "unlimited",
 			Usage: "exit after this `NUMBER` of events",
-		}, &cli.StringFlag{
+		}, args.Data(&cli.StringFlag{
 			Name: "keys", Usage: "print changes of keys with this `PREFIX` instead of events",
-		}),
+		})),
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, common connect.Options) error {
 			from, err := parse(c.String("from"))
 			if err != nil {

@@ -34,10 +34,11 @@ func TokenPath(path string) string { return path + ".admin-token" }
 // ReadClient reads a file for a client, which does not know the flags of nodes: it ignores all keys
 // but those that it needs. The error is exit.ErrUsage.
 func ReadClient(path string) (Client, error) {
-	p := newParser(path, []string{
-		"id", "bind", "api-listen", "peers", "join", "peer-apis", "api.tls.cert", "api.tls.ca",
-		"api.tls.key", "api.tls.mode", "transport.tls.ca", "discover",
-	})
+	p := newParser(path, Keys("",
+		Text("id"), Text("bind"), Text("api-listen"), Text("peers"), Text("join"), Text("peer-apis"),
+		Text("discover"), Text("api.tls.mode"), args.Input(Text("transport.tls.ca")),
+		args.Input(Text("api.tls.cert")), args.Input(Text("api.tls.key")), args.Input(Text("api.tls.ca")),
+	))
 	p.isLenient = true
 	file, err := p.read()
 	if err != nil {

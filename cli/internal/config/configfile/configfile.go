@@ -11,7 +11,8 @@
 // A section and a key, joined by a dot, are the name of a flag. Letter case does not matter, nor
 // whether a name is written with _ or -. The file has three keys of its own, see Setting.Flag, and
 // the section [nodes]. The package knows only the flags that lead a client to the nodes, see
-// Client, and those that name a file to read, which may be beside the configuration.
+// Client. It refuses misplaced tokens, and looks for the file of an args.Input beside the
+// configuration.
 //
 // The file may have any encoding and line ends of package plain. Typographic quotation marks and
 // dashes are errors, except in comments and within quotation marks.
@@ -27,6 +28,7 @@ import (
 	"strconv"
 
 	"github.com/dustin/go-humanize"
+	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -53,6 +55,23 @@ type Setting struct {
 	Value string
 	Line  int
 }
+
+// Known is a key that a file may set.
+type Known struct {
+	Name string   // with its section
+	Flag cli.Flag // gives the kind of the value; nil: plain text
+}
+
+// Keys returns the keys of flags, whose names follow a prefix such as "gateway.".
+func Keys(prefix string, flags ...cli.Flag) (keys []Known) {
+	for _, f := range flags {
+		keys = append(keys, Known{prefix + f.Names()[0], f})
+	}
+	return keys
+}
+
+// Text returns a flag that only describes a key.
+func Text(name string) *cli.StringFlag { return &cli.StringFlag{Name: name} }
 
 // The keys that are not the names of flags.
 const (
@@ -90,13 +109,13 @@ func Key(flag, value string) (key, text string) {
 	return BasePort, strconv.Itoa(port + 1)
 }
 
-// Read reads a file. known has the names of all flags that it may set, those of other programs that
-// share it included. The error is exit.ErrUsage. It names up to ten lines that are wrong.
-func Read(path string, known []string) (*File, error) { return newParser(path, known).read() }
+// Read reads a file. known has all keys that it may set, those of other programs that share it
+// included. The error is exit.ErrUsage. It names up to ten lines that are wrong.
+func Read(path string, known []Known) (*File, error) { return newParser(path, known).read() }
 
 // ReadSection returns the values that a file has for flags, by their names. known has all flags
 // that begin with prefix, and other keys are ignored. The error is exit.ErrUsage.
-func ReadSection(path, prefix string, known []string) (map[string]string, error) {
+func ReadSection(path, prefix string, known []Known) (map[string]string, error) {
 	p := newParser(path, known)
 	p.isLenient, p.strictFor = true, prefix
 	file, err := p.read()
@@ -112,11 +131,7 @@ func (p *parser) read() (*File, error) {
 		return nil, exit.Mark(fmt.Errorf("read configuration: %w", err), exit.ErrUsage)
 	}
 	defer file.Close()
-	f, err := p.parse(file)
-	if err == nil {
-		f.findInputs()
-	}
-	return f, err
+	return p.parse(file)
 }
 
 func (p *parser) parse(source io.Reader) (*File, error) {

@@ -14,10 +14,11 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 )
 
-// flags are the names of flags that the tests know.
-var flags = []string{
-	"base-port", "bind", "cluster", "data", "id", "log-level", "peers", "store", "tick",
-	"store.wal.segment", "store.wal.max-record", "transport.tcp.tls.cert",
+// flags are the keys that the tests know.
+var flags = []Known{
+	{Name: "base-port"}, {Name: "bind"}, {Name: "cluster"}, {Name: "data"}, {Name: "id"},
+	{Name: "log-level"}, {Name: "peers"}, {Name: "store"}, {Name: "tick"}, {Name: "store.wal.segment"},
+	{Name: "store.wal.max-record"}, {Name: "transport.tcp.tls.cert"},
 }
 
 func read(text string) (*File, error) {

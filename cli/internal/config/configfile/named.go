@@ -43,7 +43,10 @@ func (p *parser) assignNamed(keys []string, key, value string) error {
 		if hyphened(known) != hyphened(key) {
 			continue
 		}
-		s := Setting{Name: known, Value: value, Line: p.line}
+		s, err := p.setting(p.flags[kind+".*."+known], p.section+"."+key, Setting{known, value, p.line})
+		if err != nil {
+			return err
+		}
 		if value != "" {
 			p.file.Named = append(p.file.Named, Named{kind, name, s})
 		}

@@ -1,11 +1,14 @@
 package configfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/core"
@@ -17,8 +20,9 @@ const nodesSection = "nodes"
 // parser reads a file line by line.
 type parser struct {
 	file     File
-	known    []string // names of flags and the file's own keys
-	patterns []string // keys of sections that the user names; see Named
+	known    []string            // names of flags and the file's own keys
+	patterns []string            // keys of sections that the user names; see Named
+	flags    map[string]cli.Flag // of known and patterns
 	line     int
 	section  string
 	skip     bool               // the section is unknown, which was reported
@@ -29,13 +33,14 @@ type parser struct {
 	strictFor string // except for keys with this prefix; empty: none
 }
 
-func newParser(path string, flags []string) *parser {
-	p := &parser{file: File{Path: path}, set: map[string]Setting{}}
-	for _, name := range flags {
-		if strings.Contains(name, "*") {
-			p.patterns = append(p.patterns, name)
-		} else if name != flagOf[BasePort] {
-			p.known = append(p.known, name)
+func newParser(path string, keys []Known) *parser {
+	p := &parser{file: File{Path: path}, set: map[string]Setting{}, flags: map[string]cli.Flag{}}
+	for _, key := range keys {
+		p.flags[key.Name] = key.Flag
+		if strings.Contains(key.Name, "*") {
+			p.patterns = append(p.patterns, key.Name)
+		} else if key.Name != flagOf[BasePort] {
+			p.known = append(p.known, key.Name)
 		}
 	}
 	p.known = append(p.known, BasePort, BaseAddress, StatePath)
@@ -65,6 +70,7 @@ func (p *parser) begin(text string) (err error) {
 	if !closed {
 		err = fmt.Errorf("the section %s has no closing bracket", text)
 	}
+	err = cmp.Or(args.Check(nil, "the name of a section", text), err)
 	p.skip = err != nil
 	if p.skip {
 		return err
@@ -113,8 +119,8 @@ func (p *parser) assign(line string) error {
 	if at < 0 {
 		return fmt.Errorf("%q has no value; write key = value", firstWord(withoutComment(line)))
 	}
-	key, err := spelled(line[:at])
-	if err != nil {
+	key, err := spelled(line[:at]) // in lower case, an error would not hide a token
+	if err = cmp.Or(args.Check(nil, "a key", line[:at]), err); err != nil {
 		return err
 	}
 	value, err := parseValue(line[at+1:])
@@ -135,7 +141,7 @@ func (p *parser) assignNode(key, value string) error {
 	id, err := args.Node(key)
 	node := Node{ID: id, Addr: core.Addr(value), Line: p.line}
 	if err == nil {
-		err = node.check()
+		err = cmp.Or(args.Check(nil, fmt.Sprintf("node %d", id), value), node.check())
 	}
 	if err != nil {
 		return err
@@ -164,7 +170,10 @@ func (p *parser) assignFlag(key, value string) error {
 	} else if at < 0 {
 		return p.unknown(key)
 	}
-	s := Setting{Name: p.known[at], Value: value, Line: p.line}
+	s, err := p.setting(p.flags[p.known[at]], key, Setting{p.known[at], value, p.line})
+	if err != nil {
+		return err
+	}
 	if value != "" {
 		if s.Name == BasePort {
 			if port, err := strconv.ParseUint(value, 10, 16); err != nil || port < 2 {
@@ -175,6 +184,15 @@ func (p *parser) assignFlag(key, value string) error {
 	}
 	flag, _ := s.Flag(0)
 	return p.once(flag, s)
+}
+
+// setting applies the kind of a flag to a line that sets it. key includes the section.
+func (p *parser) setting(f cli.Flag, key string, s Setting) (Setting, error) {
+	err := args.Check(f, key, s.Value)
+	if args.IsInput(f, s.Value) {
+		s.Value = p.file.findInput(s.Value)
+	}
+	return s, err
 }
 
 // once returns an error if an earlier line has set the same.

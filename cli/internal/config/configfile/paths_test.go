@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 )
 
 func write(t *testing.T, path, text string) string {
@@ -22,7 +24,8 @@ func TestInputsAreAlsoFoundBesideTheFile(t *testing.T) {
 		write(t, filepath.Join(dir, name), "")
 	}
 	beside := filepath.Join(dir, "beside")
-	known := []string{"script", "data", "api.tls.ca", "gateway.tls.key", "service.*.secret_file"}
+	known := Keys("", args.Input(Text("script"), "kv"), Text("data"), args.Input(Text("api.tls.ca")),
+		args.Input(Text("gateway.tls.key")), args.Input(Text("service.*.secret_file")))
 	for text, want := range map[string]string{
 		"script = beside": beside, "script = both": "both", "script = none": "none",
 		"script = kv": "kv", "data = beside": "beside", "persistent_state_path = beside": "beside",

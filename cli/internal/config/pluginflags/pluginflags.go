@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/config/configfile"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/plugins"
 )
@@ -20,16 +21,30 @@ func Of(kinds ...plugins.Kind) (list []cli.Flag) {
 	for _, kind := range kinds {
 		for _, p := range plugins.List(kind) {
 			for _, o := range p.Options {
-				name := Name(kind, p.Name, o.Name)
-				list = append(list, &cli.StringFlag{
-					Name: name, DefaultText: o.Default, EnvVars: []string{Variable(name)},
-					Category: fmt.Sprintf("%s %s", kind, p.Name),
-					Usage:    fmt.Sprintf("%s (`%s`)", o.Help, strings.ToUpper(o.Type)),
-				})
+				list = append(list, flagOf(kind, p.Name, o))
 			}
 		}
 	}
 	return list
+}
+
+// flagOf returns the flag of an option. A plugin cannot declare that an option names a file, so the
+// name of the option decides.
+func flagOf(kind plugins.Kind, plugin string, o plugins.Option) cli.Flag {
+	name := Name(kind, plugin, o.Name)
+	f := &cli.StringFlag{
+		Name: name, DefaultText: o.Default, EnvVars: []string{Variable(name)},
+		Category: fmt.Sprintf("%s %s", kind, plugin),
+		Usage:    fmt.Sprintf("%s (`%s`)", o.Help, strings.ToUpper(o.Type)),
+	}
+	ends := func(suffix string) bool { return strings.HasSuffix(name, suffix) }
+	switch {
+	case name == "machine.lua.script":
+		return args.Input(f, "kv", "redis")
+	case slices.ContainsFunc([]string{".tls.cert", ".tls.key", ".tls.ca", "_file"}, ends):
+		return args.Input(f)
+	}
+	return f
 }
 
 // Config returns the flag that names the configuration file of a node.
@@ -81,7 +96,15 @@ func optionsOf(kind plugins.Kind, plugin string) []plugins.Option {
 // reads their variables all the same.
 func Stores(c *cli.Context) func(store string) (map[string]string, error) {
 	return func(store string) (map[string]string, error) {
-		inFile, err := readFile(c, store)
+		var flags []cli.Flag
+		for _, o := range optionsOf(plugins.Store, store) {
+			f := flagOf(plugins.Store, store, o)
+			if err := args.CheckVariable(f, os.LookupEnv); err != nil {
+				return nil, err
+			}
+			flags = append(flags, f)
+		}
+		inFile, err := readFile(c, store, flags)
 		if err != nil {
 			return nil, exit.Usagef("%s", err.Error()) // no fs.ErrNotExist, which means a lost log
 		}
@@ -105,14 +128,10 @@ func given(c *cli.Context, flag string) (_ string, isSet bool) {
 }
 
 // readFile returns the values that the configuration file has for the flags of a store.
-func readFile(c *cli.Context, store string) (map[string]string, error) {
-	var flags []string
-	for _, o := range optionsOf(plugins.Store, store) {
-		flags = append(flags, Name(plugins.Store, store, o.Name))
-	}
+func readFile(c *cli.Context, store string, flags []cli.Flag) (map[string]string, error) {
 	path, _ := given(c, "config")
 	if path == "" || flags == nil {
 		return nil, nil
 	}
-	return configfile.ReadSection(path, Name(plugins.Store, store, ""), flags)
+	return configfile.ReadSection(path, Name(plugins.Store, store, ""), configfile.Keys("", flags...))
 }

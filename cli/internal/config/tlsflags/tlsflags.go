@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
@@ -15,9 +16,9 @@ import (
 // Server returns the flags of a command that serves clients.
 func Server() []cli.Flag {
 	return program.Flags("TLS",
-		text("api.tls.cert", "no TLS", "certificate `FILE` presented to clients"),
-		text("api.tls.key", "", "private key `FILE` of the certificate"),
-		text("api.tls.ca", "none", "CA `FILE` for verifying clients (mTLS)"),
+		args.Input(text("api.tls.cert", "no TLS", "certificate `FILE` presented to clients")),
+		args.Input(text("api.tls.key", "", "private key `FILE` of the certificate")),
+		args.Input(text("api.tls.ca", "none", "CA `FILE` for verifying clients (mTLS)")),
 		text("api.tls.mode", "required", "TLS `MODE`: required, mutual (mTLS: needs a client "+
 			"certificate) or optional (also serves plain text)"),
 		&cli.BoolFlag{
@@ -36,10 +37,10 @@ func API(c *cli.Context) secure.API {
 // Transport returns the flags of a node for TLS with its peers.
 func Transport() []cli.Flag {
 	return program.Flags("TLS",
-		text("transport.tls.cert", "no TLS",
-			"certificate `FILE` for node-ID, for mTLS between nodes"),
-		text("transport.tls.key", "", "private key `FILE` of the certificate"),
-		text("transport.tls.ca", "", "CA `FILE` for verifying nodes"),
+		args.Input(text("transport.tls.cert", "no TLS",
+			"certificate `FILE` for node-ID, for mTLS between nodes")),
+		args.Input(text("transport.tls.key", "", "private key `FILE` of the certificate")),
+		args.Input(text("transport.tls.ca", "", "CA `FILE` for verifying nodes")),
 		text("transport.tls.mode", "required", "TLS `MODE`: required, optional (also accepts "+
 			"plain text) or off (lets a node give up TLS)"),
 	)
@@ -57,9 +58,9 @@ func Client() []cli.Flag {
 			Name: "tls", EnvVars: []string{"RAFT_TLS"},
 			Usage: "connect over TLS; any --tls.* flag implies it",
 		},
-		text("tls.ca", "system roots", "CA `FILE` for verifying nodes"),
-		text("tls.cert", "none", "certificate `FILE` of this client, for mTLS"),
-		text("tls.key", "", "private key `FILE` of the certificate"),
+		args.Input(text("tls.ca", "system roots", "CA `FILE` for verifying nodes")),
+		args.Input(text("tls.cert", "none", "certificate `FILE` of this client, for mTLS")),
+		args.Input(text("tls.key", "", "private key `FILE` of the certificate")),
 		text("tls.name", "that of the endpoint", "`HOST` name expected in node certificates"),
 	)
 }
@@ -91,7 +92,7 @@ func files(c *cli.Context, prefix string) secure.Files {
 	}
 }
 
-func text(name, shown, usage string) cli.Flag {
+func text(name, shown, usage string) *cli.StringFlag {
 	variable := "RAFT_" + strings.ToUpper(strings.ReplaceAll(name, ".", "_"))
 	return &cli.StringFlag{Name: name, DefaultText: shown, Usage: usage, EnvVars: []string{variable}}
 }

@@ -5,7 +5,8 @@
 // errors for unknown commands and flags suggest similar ones, or else list the known ones.
 //
 // Value checks the value of a flag, whether it comes from the command line, the environment or the
-// configuration file.
+// configuration file. What a flag takes beyond its Go type is its kind: see Data, NodeID, Input and
+// Target.
 package args
 
 import (
@@ -65,7 +66,7 @@ func Read(
 		typed, err = s.sorted(words[0])
 	}
 	if err != nil {
-		return append([]string{words[0]}, s.path...), nil, err
+		return append([]string{words[0]}, s.path...), nil, WithNextStep(err, s.placeOfToken())
 	}
 	more, err := s.environment(lookup)
 	flags := 1 + len(s.path)
@@ -74,7 +75,7 @@ func Read(
 		at := len(typed) - len(s.rest) - 1
 		typed = slices.Insert(slices.Delete(typed, at, at+1), at+before, "--")
 	}
-	return typed, line, err
+	return typed, line, WithNextStep(err, s.placeOfToken())
 }
 
 // divide returns the number of arguments that the usage of the command has before a double hyphen,
@@ -189,7 +190,7 @@ func (s *sorter) sorted(program string) ([]string, error) {
 		if f == nil && !slices.Contains(helpNames, g.name) {
 			return nil, s.unknownFlag(g.name)
 		}
-		if _, isSingle := f.(*cli.StringFlag); isSingle && g.name == OnMachine &&
+		if _, isSingle := Plain(f).(*cli.StringFlag); isSingle && g.name == OnMachine &&
 			slices.ContainsFunc(s.given[:i], func(other given) bool { return other.name == g.name }) {
 			return nil, exit.Usagef("--%s is repeated, but the command acts on one machine", g.name)
 		}

@@ -17,10 +17,18 @@ import (
 
 // Value returns the value of a flag in the form that the library parses. Integers are decimal, and
 // lose their leading zeros, because the library would read 010 as 8. where names the flag or the
-// environment variable in the error.
+// environment variable in the error. A misplaced token is refused; see Check.
 func Value(f cli.Flag, where, text string) (value string, err error) {
+	if err := Check(f, where, text); err != nil {
+		return "", err
+	}
+	if _, isNode := f.(*nodeFlag); isNode {
+		if id, err := Node(text); err == nil {
+			return strconv.FormatUint(uint64(id), 10), nil
+		}
+	}
 	value, want := text, ""
-	switch f := f.(type) {
+	switch Plain(f).(type) {
 	case *cli.DurationFlag:
 		_, err = time.ParseDuration(text)
 		want = "a duration such as 500ms or 10s"
@@ -31,7 +39,7 @@ func Value(f cli.Flag, where, text string) (value string, err error) {
 		value, err = decimal(strings.Split(List(text), ",")...)
 		want = "a list of integers such as 1,64"
 	case *cli.Uint64Flag:
-		value, err = unsigned(f, text)
+		value, err = unsigned(text)
 		want = "a non-negative integer such as 2"
 	case *cli.Float64Flag:
 		_, err = strconv.ParseFloat(text, 64)
@@ -58,12 +66,8 @@ func decimal(numbers ...string) (string, error) {
 	return strings.Join(numbers, ","), nil
 }
 
-// unsigned is decimal for a number without a sign. A flag whose value is an ID also takes the name
-// that JSON has for a node, such as node2.
-func unsigned(f *cli.Uint64Flag, text string) (string, error) {
-	if id, err := Node(text); err == nil && strings.Contains(f.Usage, "`ID`") {
-		return strconv.FormatUint(uint64(id), 10), nil
-	}
+// unsigned is decimal for a number without a sign.
+func unsigned(text string) (string, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	return strconv.FormatUint(n, 10), err
 }
@@ -97,12 +101,6 @@ func Address(text string) string {
 	return text
 }
 
-// targets are the flags that say where a command acts, with what they name. An empty variable, as
-// from one of the shell that is not set, must not stand for their defaults.
-var targets = map[string]string{
-	OnMachine: "a machine, such as default", "context": "a context", "endpoints": "the nodes",
-}
-
 // environment returns flags for the environment variables whose values the library would refuse, or
 // parse differently.
 func (s *sorter) environment(lookup func(string) (string, bool)) (words []string, err error) {
@@ -124,8 +122,8 @@ func (s *sorter) environment(lookup func(string) (string, bool)) (words []string
 			ignoreVariables(f)
 			continue
 		}
-		if what, ok := targets[f.Names()[0]]; ok && text == "" {
-			return nil, exit.Usagef("%s is empty; unset it, or name %s", variable, what)
+		if target, ok := f.(*targetFlag); ok && text == "" {
+			return nil, exit.Usagef("%s is empty; unset it, or name %s", variable, target.what)
 		}
 		if text == "" {
 			continue
@@ -145,8 +143,8 @@ func (s *sorter) environment(lookup func(string) (string, bool)) (words []string
 // ignoreVariables stops the library from parsing the variables of a flag. It would refuse a bad one
 // even if the flag is given. Text cannot be bad, and package connect knows a flag by its variable.
 func ignoreVariables(f cli.Flag) {
-	if _, isText := f.(*cli.StringFlag); !isText {
-		reflect.ValueOf(f).Elem().FieldByName("EnvVars").SetZero()
+	if _, isText := Plain(f).(*cli.StringFlag); !isText {
+		reflect.ValueOf(Plain(f)).Elem().FieldByName("EnvVars").SetZero()
 	}
 }
 

@@ -12,9 +12,10 @@ import (
 
 func TestValuesAreReadOneWayOrRefused(t *testing.T) {
 	flags := map[string]cli.Flag{
-		"time": &cli.DurationFlag{}, "int": &cli.IntFlag{}, "index": &cli.Uint64Flag{},
-		"id": &cli.Uint64Flag{Usage: "`ID`"}, "switch": &cli.BoolFlag{},
+		"time": &cli.DurationFlag{}, "int": &cli.IntFlag{}, "index": &cli.Uint64Flag{Usage: "`ID`"},
+		"id": NodeID(&cli.Uint64Flag{}), "switch": &cli.BoolFlag{},
 		"text": &cli.StringFlag{}, "ints": &cli.IntSliceFlag{}, "float": &cli.Float64Flag{},
+		"node": NodeID(&cli.StringFlag{}),
 	}
 	for _, c := range []struct{ flag, text, want string }{
 		{"time", "1m30s", "1m30s"}, {"time", "0", "0"},
@@ -36,7 +37,7 @@ func TestValuesAreReadOneWayOrRefused(t *testing.T) {
 		{"switch", "TRUE", "TRUE"}, {"switch", "0", "0"},
 		{"switch", "yes", `--x must be true or false, got "yes"`},
 		{"switch", "maybe", `--x must be true or false, got "maybe"`},
-		{"text", " a ", " a "},
+		{"text", " a ", " a "}, {"node", "node2", "2"}, {"text", "node2", "node2"},
 	} {
 		got, err := Value(flags[c.flag], "--x", c.text)
 		if err != nil {
@@ -78,7 +79,7 @@ func TestEnvironmentReadsAsTheCommandLine(t *testing.T) {
 	} {
 		root := &cli.Command{Subcommands: []*cli.Command{{Name: "get", Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "timeout", EnvVars: []string{"T"}},
-			&cli.Uint64Flag{Name: "target", Usage: "`ID` of a node", EnvVars: []string{"N"}},
+			NodeID(&cli.Uint64Flag{Name: "target", EnvVars: []string{"N"}}),
 		}}}}
 		typed, line, err := Read(root, strings.Fields("p "+c.words), func(name string) (string, bool) {
 			return map[string]string{"T": c.time, "N": c.target}[name], true

@@ -57,9 +57,9 @@ func newSave(env connect.Env) *cli.Command {
 			"  tidelock cluster snapshot save nightly.tar --force --partial\n" +
 			"  tidelock cluster snapshot save shop.snap --on-machine shop --from 3\n" +
 			"  tidelock cluster snapshot save - | ssh backup 'cat > monday.tar'",
-		Flags: append(connect.MachineFlags(), &cli.Uint64Flag{
+		Flags: append(connect.MachineFlags(), args.NodeID(&cli.Uint64Flag{
 			Name: "from", DefaultText: "the leader", Usage: "`ID` of the node to copy, even if it is behind",
-		}, &cli.BoolFlag{
+		}), &cli.BoolFlag{
 			Name: "force", Usage: "replace an existing file", DisableDefaultText: true,
 		}, &cli.BoolFlag{
 			Name: "all", DisableDefaultText: true,

@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"flag"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/config/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment"
 	"github.com/tidelock-raft/tidelock/core"
@@ -178,7 +180,7 @@ func connectTo(c *cli.Context, env connect.Env, from string) (*connect.Options, 
 	set := flag.NewFlagSet(command.Name, flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	for _, f := range command.Flags {
-		if err := f.Apply(set); err != nil {
+		if err := cmp.Or(args.CheckVariable(f, os.LookupEnv), f.Apply(set)); err != nil {
 			return nil, exit.Mark(err, exit.ErrUsage)
 		}
 	}
