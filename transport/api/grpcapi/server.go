@@ -91,18 +91,17 @@ func New(c Config, n Node) *Server {
 	n.Budget = cmp.Or(n.Budget, core.NewBudget(0))
 	s := &Server{config: c, node: n, serving: make(chan struct{})}
 	s.ctx, s.drain = context.WithCancel(context.Background())
-	s.grpc = s.newGRPC(workers)
+	s.grpc = s.newGRPC(grpc.InTapHandle(s.tap), grpc.NumStreamWorkers(workers))
 	return s
 }
 
 // newGRPC returns a gRPC server with all services.
-func (s *Server) newGRPC(workers uint32) *grpc.Server {
-	g := grpc.NewServer(
+func (s *Server) newGRPC(options ...grpc.ServerOption) *grpc.Server {
+	g := grpc.NewServer(append(options,
 		grpc.Creds(portCredentials{insecure.NewCredentials(), s.node.Budget}),
-		grpc.ForceServerCodecV2(codec{}), grpc.InTapHandle(s.tap), grpc.ReadBufferSize(readBytes),
+		grpc.ForceServerCodecV2(codec{}), grpc.ReadBufferSize(readBytes),
 		grpc.ConnectionTimeout(api.HeaderTime), grpc.MaxHeaderListSize(api.MaxHeaderBytes),
-		grpc.MaxConcurrentStreams(maxCalls),
-		grpc.WaitForHandlers(true), grpc.NumStreamWorkers(workers),
+		grpc.MaxConcurrentStreams(maxCalls), grpc.WaitForHandlers(true),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
 			MaxConnectionIdle: api.IdleTime, MaxConnectionAge: maxAge,
@@ -111,7 +110,7 @@ func (s *Server) newGRPC(workers uint32) *grpc.Server {
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
 			MinTime: minPingTime, PermitWithoutStream: true,
 		}),
-	)
+	)...)
 	r := registrar{g, s}
 	apipb.RegisterMachineServer(r, &machine{server: s})
 	apipb.RegisterKeyValueServer(r, apipb.UnimplementedKeyValueServer{}) // all are in direct

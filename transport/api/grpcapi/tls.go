@@ -56,7 +56,8 @@ func (p portCredentials) handshake(c net.Conn) (net.Conn, credentials.AuthInfo, 
 // GRPCHandler returns a handler for calls that arrive at an HTTP server: a proxy may send
 // gRPC and HTTP on one connection. That server drains them; grpc.Server.GracefulStop cannot.
 func (s *Server) GRPCHandler() http.Handler {
-	calls := s.newGRPC(0) // the HTTP server has the goroutines, and nothing would end workers
+	// No workers: the HTTP server has the goroutines. No tap: serveHTTP admits each call.
+	calls := s.newGRPC()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case <-s.serving:
@@ -129,8 +130,8 @@ func (w *countedWriter) close() {
 	w.isClosed = true
 }
 
-// countedBody counts what gRPC reads of a request over net/http, which is all that arrives, whether
-// the handler asks for it or not.
+// countedBody counts what gRPC reads of a request over net/http, which may be more than the handler
+// has asked for.
 type countedBody struct {
 	io.ReadCloser
 	hold      core.Hold
