@@ -13,7 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/status"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/inspect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
@@ -26,7 +26,8 @@ func ask(t *testing.T, format string, args ...any) (exit.Code, string) {
 	var out strings.Builder
 	s := program.Streams{Out: &out, Err: &out}
 	env := connect.SystemEnv(s)
-	root := &cli.Command{Name: "prog", Subcommands: []*cli.Command{cluster.New(env), status.New(env)}}
+	root := &cli.Command{Name: "prog", Subcommands: []*cli.Command{cluster.New(env),
+		inspect.NewNodeStatus(env)}}
 	code := program.Run(t.Context(), s, root, strings.Fields("prog "+fmt.Sprintf(format, args...)))
 	return code, out.String()
 }

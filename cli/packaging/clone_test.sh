@@ -53,11 +53,11 @@ pass "the README, from top to bottom"
 prints '^tidelock.tidelock$' readlink raft-node raft-client
 pass "make builds one binary and its two links"
 
-tested() { .ci/test quick ./cli/internal/cmd/version ./core/quote; }
+tested() { .ci/test quick ./scripting/definitions ./core/quote; }
 tested >/dev/null
-prints 'cli/internal/cmd/version.\(cached\).*core/quote.[0-9]' tested
-touch docs/CHANGELOG.md
-prints 'cli/internal/cmd/version.[0-9]' tested
+prints 'scripting/definitions.\(cached\).*core/quote.[0-9]' tested
+touch docs/reference/functions.md
+prints 'scripting/definitions.[0-9]' tested
 pass "make test repeats the tests whose files have changed, and the tests that start programs"
 
 make() { command make --no-print-directory --silent --assume-old=build "$@" 2>&1; }

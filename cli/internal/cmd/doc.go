@@ -1,8 +1,10 @@
-// Package cmd has a folder for each command of tidelock. A subcommand is a file or a folder in that
-// of its group: machine restore is machine/restore.go, and cluster why is cluster/why.
+// Package cmd has the commands of tidelock. A large command has a folder, such as cluster/why. The
+// small commands of one group share a package, and so a test program, which takes longer to link
+// than to run. Each has its own files there: machine restore is machine/restore.go.
 //
-// To add a command, write a package here with Options, New and run; kv/put is a short example. Then
-// add its New to one of these lists, and run go generate ./cli to update its list of commands:
+// To add a command, write a file with its options, its constructor and the function that runs it;
+// kv/put.go is a short example. Then add the constructor to one of these lists, and run
+// go generate ./cli to update its list of commands:
 //
 //   - a subcommand: the New of its group
 //   - a command that calls a running cluster: client/client.go, under a heading that cli/cli.go
@@ -15,19 +17,22 @@
 //
 // These folders do not have the name of their command:
 //
-//	acceptreplay     accept-replay
-//	call             call, query
-//	cluster/change   cluster add, promote, demote, remove, address
-//	cluster/moves    cluster rebalance, drain
+//	about            version, completion, man
+//	call             call, query, batch, watch, export
+//	cluster/change   cluster add, promote, demote, remove, address, rebalance, drain, transfer,
+//	                 resync, admit, upgrade
+//	cluster/inspect  status, cluster status, cluster health, cluster members
 //	cluster/recover  recover, cluster recover
-//	contexts         context
 //	create           new
+//	credentials      user, token, role, access, context, certs
 //	importer         import
 //	kv               put, get, del, keys, txn, lock
 //	links            the programs raft-node and raft-client
 //	migratestore     migrate-store
-//	up               up, down
-//	users            user, token, role, access
+//	pending          timers, calls, timezones
+//	repair           diag, ready, wal, rejoin, accept-replay
+//	try              check, test, run, profile
+//	up               up, down, fixture
 //
 // Each folder of cli/internal imports only those that follow it here:
 //

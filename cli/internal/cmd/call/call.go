@@ -1,5 +1,3 @@
-// Package call implements two commands: call, which runs a command of the machine through the log,
-// and query, which runs a query.
 package call
 
 import (
@@ -23,8 +21,8 @@ import (
 	"github.com/tidelock-raft/tidelock/scripting"
 )
 
-// Options are the options of both commands.
-type Options struct {
+// callOptions are the options of both commands.
+type callOptions struct {
 	connect.Options
 	Call func(name string, args ...any) connect.Call
 	Name string
@@ -35,7 +33,7 @@ const literal = "An argument is parsed as JSON if possible, and is a string othe
 	"machine refuses a word such as 12 for a parameter of the type string, it is sent\n" +
 	"again as a string. Write binary strings in base64, as {\"@bytes\":\"/w==\"}.\n\n"
 
-// New returns the command call.
+// New returns the command call, which runs a command of the machine through the log.
 func New(env connect.Env) *cli.Command {
 	return program.WithArgumentHelp(&cli.Command{
 		Name: "call", Usage: "run a command of the machine", ArgsUsage: "COMMAND [ARGS…]",
@@ -86,7 +84,7 @@ func action(env connect.Env, call func(string, ...any) connect.Call) cli.ActionF
 			if wantsHelp {
 				return describe.Run(c.Context, o, name)
 			}
-			return run(c.Context, Options{o, call, name, words})
+			return runCall(c.Context, callOptions{o, call, name, words})
 		}
 		if common.Pattern == "" {
 			return at.Query(c.Context, one)
@@ -97,7 +95,7 @@ func action(env connect.Env, call func(string, ...any) connect.Call) cli.ActionF
 	})
 }
 
-func run(ctx context.Context, o Options) error {
+func runCall(ctx context.Context, o callOptions) error {
 	var kind, verb string // of the function, if the other command has to call it
 	err := o.With(func(s *connect.Session) error {
 		if err := checkIntegerKey(ctx, o, s); err != nil {
@@ -119,7 +117,7 @@ func run(ctx context.Context, o Options) error {
 
 // otherKind returns the kind of the function and the right command after call of a query, or query
 // of a command. After other errors both are empty.
-func otherKind(ctx context.Context, o Options, err error) (kind, verb string) {
+func otherKind(ctx context.Context, o callOptions, err error) (kind, verb string) {
 	f, ok := errors.AsType[*core.Failure](err)
 	if !ok || f.Code != "unknown_command" && f.Code != "unknown_query" {
 		return "", ""
@@ -144,7 +142,7 @@ var keyFunctions = []string{
 // checkIntegerKey refuses a call of the machine kv that names an integer, if the string of its
 // digits is a key: tidelock put stores that. If it cannot tell, the call reports the cause, or its
 // user may not read that key.
-func checkIntegerKey(ctx context.Context, o Options, s *connect.Session) error {
+func checkIntegerKey(ctx context.Context, o callOptions, s *connect.Session) error {
 	if len(o.Args) == 0 || !slices.Contains(keyFunctions, o.Name) {
 		return nil
 	}

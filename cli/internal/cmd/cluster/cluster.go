@@ -7,17 +7,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/admit"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/change"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/health"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/members"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/moves"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/inspect"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/recover"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/resync"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/snapshot"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/status"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/transfer"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/upgrade"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/why"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -38,11 +31,13 @@ func New(env connect.Env) *cli.Command {
 			"  tidelock cluster resync 3\n" +
 			"  tidelock cluster snapshot save monday.tar   # a backup",
 		Subcommands: slices.Concat(
-			program.Commands("inspect", status.New(env), health.New(env), why.New(env), members.New(env)),
+			program.Commands("inspect", inspect.NewStatus(env), inspect.NewHealth(env), why.New(env),
+				inspect.NewMembers(env)),
 			program.Commands("change the members", change.New(env)...),
-			program.Commands("move leaders and replicas", append(moves.New(env), transfer.New(env))...),
-			program.Commands("back up and upgrade", snapshots, upgrade.New(env)),
-			program.Commands("repair", resync.New(env), recover.New(env), admit.New(env)),
+			program.Commands("move leaders and replicas",
+				append(change.NewMoves(env), change.NewTransfer(env))...),
+			program.Commands("back up and upgrade", snapshots, change.NewUpgrade(env)),
+			program.Commands("repair", change.NewResync(env), recover.New(env), change.NewAdmit(env)),
 		),
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/call/calltext"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/status"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/inspect"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/describe"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/scripting/value/valuetype"
@@ -109,7 +109,7 @@ func (s *shell) commandNames() (names []string) {
 func (*shell) quit(context.Context, []string) error { return errQuit }
 
 func (s *shell) status(ctx context.Context, _ []string) error {
-	err := status.Run(ctx, s.OfCluster())
+	err := inspect.RunStatus(ctx, s.OfCluster())
 	if s.load != nil {
 		s.printf("%v", s.load)
 	}

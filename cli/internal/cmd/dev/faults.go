@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timers"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/pending"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/sleep"
@@ -114,7 +114,7 @@ func (s *shell) advance(ctx context.Context, args []string) error {
 // entries in which a schedule catches up do not count, because that ends by itself.
 func (s *shell) fireDue(ctx context.Context, now int64) error {
 	firstDue := func(kind string, limit int) (command any, _ error) {
-		page, err := inspect[timers.Page](ctx, s, reserved.Timers, limit, kind, "")
+		page, err := lookUp[pending.TimerPage](ctx, s, reserved.Timers, limit, kind, "")
 		for _, t := range page.Pending {
 			if t.Due <= now {
 				return t.Call[0], err

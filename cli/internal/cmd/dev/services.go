@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/calls"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/pending"
 	"github.com/tidelock-raft/tidelock/cli/internal/process/devcluster"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -107,12 +107,12 @@ func (s *shell) setServices(_ context.Context, args []string) error {
 }
 
 func (s *shell) listCalls(ctx context.Context, args []string) error {
-	return calls.List(ctx, s.Options.Options, strings.Join(args, ""))
+	return pending.ListCalls(ctx, s.Options.Options, strings.Join(args, ""))
 }
 
 // answer gives a call an answer. Only nodes may answer a pending call, so it holds the call first.
 func (s *shell) answer(ctx context.Context, args []string) error {
-	status, err := calls.ParseStatus(args[1])
+	status, err := pending.ParseCallStatus(args[1])
 	body := strings.Join(args[2:], "")
 	switch {
 	case err != nil:

@@ -9,8 +9,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/pending"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script/eval"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timers"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -24,8 +24,8 @@ import (
 // maxShown is the number of rows, timers or events that a table shows. JSON has all.
 const maxShown = 50
 
-// inspect makes a reserved query, and decodes its answer.
-func inspect[T any](ctx context.Context, s *shell, name string, args ...any) (answer T, _ error) {
+// lookUp makes a reserved query, and decodes its answer.
+func lookUp[T any](ctx context.Context, s *shell, name string, args ...any) (answer T, _ error) {
 	data, err := scripting.EncodeCall(name, args...)
 	if err != nil {
 		return answer, err
@@ -72,7 +72,7 @@ type rowPage struct {
 // showState lists the collections, or the first rows of one.
 func (s *shell) showState(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		all, err := inspect[[]record](ctx, s, reserved.Collections)
+		all, err := lookUp[[]record](ctx, s, reserved.Collections)
 		if err != nil {
 			return err
 		}
@@ -80,7 +80,7 @@ func (s *shell) showState(ctx context.Context, args []string) error {
 	}
 	fields := []string{"key", "value"}
 	for cursor := any(""); cursor != nil; {
-		page, err := inspect[rowPage](ctx, s, reserved.Rows, args[0], strings.Join(args[1:], ""), cursor,
+		page, err := lookUp[rowPage](ctx, s, reserved.Rows, args[0], strings.Join(args[1:], ""), cursor,
 			maxShown)
 		if err != nil {
 			return err
@@ -123,7 +123,7 @@ func (s *shell) showTimers(ctx context.Context, _ []string) error {
 		}
 		return s.showAllTimers(ctx, "pending")
 	}
-	page, err := inspect[timers.Page](ctx, s, reserved.Timers, maxShown)
+	page, err := lookUp[pending.TimerPage](ctx, s, reserved.Timers, maxShown)
 	if err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (s *shell) showAllTimers(ctx context.Context, kind string) error {
 		if err != nil {
 			return err
 		}
-		page, err := govalue.Decode[timers.Page](answer)
+		page, err := govalue.Decode[pending.TimerPage](answer)
 		found := slices.Concat(page.Held, page.Pending)
 		if err != nil || len(found) == 0 {
 			return err
@@ -191,7 +191,7 @@ func (s *shell) showEvents(ctx context.Context, args []string) error {
 	var events []record
 	next, count := []any{0, 0}, 0
 	for range maxEventPages {
-		page, err := inspect[eventPage](ctx, s, reserved.Events, topic, next[0], nil, next[1])
+		page, err := lookUp[eventPage](ctx, s, reserved.Events, topic, next[0], nil, next[1])
 		if err != nil {
 			return err
 		}

@@ -15,9 +15,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	callcmd "github.com/tidelock-raft/tidelock/cli/internal/cmd/call"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/snapshot"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/export"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/users"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/credentials"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/input/rowfile"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -87,8 +87,8 @@ func (c *cluster) try(words ...string) (exit.Code, string) {
 		inner, err := connect.Dial(config)
 		return intercepted{inner, c}, err
 	}}
-	root := &cli.Command{Subcommands: append(users.New(env),
-		New(env), export.New(env), snapshot.New(env))}
+	root := &cli.Command{Subcommands: append(credentials.NewUsers(env),
+		New(env), callcmd.NewExport(env), snapshot.New(env))}
 	line := append(append([]string{"prog"}, words...), "--endpoints", c.Endpoints(), "--timeout", "1m")
 	code := program.Run(c.t.Context(), s, root, line)
 	c.log = log.String()

@@ -1,3 +1,3 @@
-// Package kv has a folder for each command of the built-in key-value machine: put, get, del, keys,
-// txn and lock. Package keyvalue has what they share.
+// Package kv has the commands of the built-in key-value machine: put, get, del, keys and txn. The
+// command lock is in the folder of that name, and package keyvalue has what all share.
 package kv

@@ -14,7 +14,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/why"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/log"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/migratestore"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/rejoin"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/repair"
 	"github.com/tidelock-raft/tidelock/cli/internal/config/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -56,7 +56,7 @@ func output(t *testing.T, dir, line string) string {
 	env := connect.Env{Streams: s}
 	env.Connect = func(client.Config) (connect.Client, error) { return offline{}, nil }
 	root := &cli.Command{Name: "tidelock", Subcommands: []*cli.Command{
-		migratestore.New(s), rejoin.New(s), recover.New(env), log.New(env), why.New(env),
+		migratestore.New(s), repair.NewRejoin(s), recover.New(env), log.New(env), why.New(env),
 	}}
 	root.Command("recover").Flags = append(recover.New(env).Flags, pluginflags.OfStores()...)
 	words := strings.Fields("tidelock " + strings.ReplaceAll(line, "DIR", dir))

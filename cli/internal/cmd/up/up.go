@@ -1,7 +1,3 @@
-// Package up has the command up, which runs a cluster and a gateway on this host, each node in a
-// process of its own. It also has down, and the subcommands status, start, stop and logs.
-//
-// Read next: cli/internal/process/supervisor.
 package up
 
 import (
@@ -37,7 +33,8 @@ type options struct {
 	dir string // absolute
 }
 
-// New returns the commands up and down. The subcommand down of up does the same, and is not listed.
+// New returns the commands up and down. up runs a cluster and a gateway on this host, each node in
+// a process of its own. Its subcommand down is the same as the command, and is not listed.
 func New(s program.Streams) (up, down *cli.Command) {
 	alias := newDown(s)
 	alias.Hidden = true

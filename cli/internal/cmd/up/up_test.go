@@ -32,8 +32,8 @@ func inDirWith(t *testing.T, files map[string]string) {
 	}
 }
 
-// run runs a command line, and returns its output. Instead of a start it prints the addresses.
-func run(t *testing.T, line string) (string, exit.Code) {
+// runUp runs a command line, and returns its output. Instead of a start it prints the addresses.
+func runUp(t *testing.T, line string) (string, exit.Code) {
 	var out strings.Builder
 	s := program.Streams{Out: &out, Err: &out}
 	command, _ := New(s)
@@ -89,7 +89,7 @@ func TestPlans(t *testing.T) {
 		{"--dir bad", "up.json", exit.Failed},
 		{"dwon", `did you mean tidelock up down?`, exit.Usage},
 	} {
-		if got, code := run(t, c.line); code != c.code || !strings.Contains(got, c.want) {
+		if got, code := runUp(t, c.line); code != c.code || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %d, %s; want %d, %s", c.line, code, got, c.code, c.want)
 		}
 	}
@@ -108,7 +108,7 @@ func TestLogsBeginWithTheirLastLines(t *testing.T) {
 		"logs gateway":               "",
 		"logs --dir other --lines 1": "node1   | " + long[1:] + "\nnode1   | x\n",
 	} {
-		if got, code := run(t, line); got != want || code != exit.OK {
+		if got, code := runUp(t, line); got != want || code != exit.OK {
 			t.Errorf("%s: got %d, %.80q, want %.80q", line, code, got, want)
 		}
 	}

@@ -15,20 +15,16 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/acceptreplay"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/inspect"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/recover"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/credentials"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/log"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/machine"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/ready"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/rejoin"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/pending"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/repair"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/restore"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/status"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timers"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timezones"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/users"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
@@ -129,12 +125,15 @@ func rootOf(name string, env connect.Env) *cli.Command {
 	switch name {
 	case "tidelock":
 		root.Subcommands = []*cli.Command{
-			recover.New(env), rejoin.New(env.Streams), log.New(env), acceptreplay.New(env.Streams),
-			restore.New(env.Streams), ready.New(env.Streams),
+			recover.New(env), repair.NewRejoin(env.Streams), log.New(env),
+			repair.NewAcceptReplay(env.Streams),
+			restore.New(env.Streams), repair.NewReady(env.Streams),
 		}
 	case "raft-client":
-		root.Subcommands = append(users.New(env), cluster.New(env), script.New(env), status.New(env),
-			calls.New(env), machine.New(env), log.New(env), timers.New(env), timezones.New(env))
+		root.Subcommands = append(credentials.NewUsers(env), cluster.New(env), script.New(env),
+			inspect.NewNodeStatus(env),
+			pending.NewCalls(env), machine.New(env), log.New(env), pending.NewTimers(env),
+			pending.NewTimezones(env))
 	default:
 		return nil
 	}

@@ -10,7 +10,7 @@ var gate = []Mutant{
 		Old: " || s.Act == actUpdate", New: "",
 	}, {
 		Name: "gate: cluster status passes while a machine tolerates no failure",
-		File: "cli/internal/cmd/cluster/status/status.go", Package: "cli/internal/cmd/cluster/status",
+		File: "cli/internal/cmd/cluster/inspect/status.go", Package: "cli/internal/cmd/cluster/inspect",
 		Test: "TestMachineThatShouldTolerateAFailureDecidesTheExitCode",
 		Old:  "!s.Healthy || len(s.Fragile) > 0", New: "!s.Healthy",
 	},

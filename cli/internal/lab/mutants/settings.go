@@ -16,7 +16,7 @@ var settings = []Mutant{
 		New:  "case s.FeatureLevel < r.level && g.State == directory.Creating:",
 	}, {
 		Name: "settings: an upgrade does not wait for the machines",
-		File: "cli/internal/cmd/cluster/upgrade/upgrade.go", Parts: "whole-upgrade",
+		File: "cli/internal/cmd/cluster/change/upgrade.go", Parts: "whole-upgrade",
 		Rule: "feature levels",
 		Old:  "return out, out.awaitMachines(ctx, s, o)\n}",
 		New:  "return out, nil\n}",

@@ -15,17 +15,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	clicall "github.com/tidelock-raft/tidelock/cli/internal/cmd/call"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/calls"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/call"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/credentials"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/importer"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/log"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/machine"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/pending"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timers"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timezones"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/users"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/watch"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
@@ -74,9 +71,9 @@ func (w *Workload) run(ctx context.Context, out io.Writer, words []string) error
 			return connect.Dial(c)
 		},
 	}
-	root := &cli.Command{Name: line[0], Subcommands: append(users.New(env),
-		cluster.New(env), script.New(env), watch.New(env), machine.New(env), calls.New(env),
-		importer.New(env), timers.New(env), timezones.New(env), clicall.NewQuery(env),
+	root := &cli.Command{Name: line[0], Subcommands: append(credentials.NewUsers(env),
+		cluster.New(env), script.New(env), call.NewWatch(env), machine.New(env), pending.NewCalls(env),
+		importer.New(env), pending.NewTimers(env), pending.NewTimezones(env), call.NewQuery(env),
 		log.New(env))}
 	if code := program.Run(ctx, env.Streams, root, line); code != exit.OK {
 		return fmt.Errorf("%s: exit code %d: %s", strings.Join(words, " "), code, complaints.String())

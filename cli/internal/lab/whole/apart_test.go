@@ -15,17 +15,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/call"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/calls"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/export"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/get"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/put"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/inspect"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/credentials"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/log"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/machine"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/pending"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/script"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/status"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/timers"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/users"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
@@ -104,9 +101,10 @@ func (o operator) execute(
 		},
 		DialPeer: o.clients.Dial,
 	}
-	root := &cli.Command{Name: "raft-client", Subcommands: append(users.New(env), cluster.New(env),
-		put.New(env), get.New(env), call.New(env), call.NewQuery(env), log.New(env), script.New(env),
-		status.New(env), calls.New(env), timers.New(env), machine.New(env), export.New(env))}
+	root := &cli.Command{Name: "raft-client", Subcommands: append(credentials.NewUsers(env),
+		cluster.New(env), kv.NewPut(env), kv.NewGet(env), call.New(env), call.NewQuery(env),
+		log.New(env), script.New(env), inspect.NewNodeStatus(env), pending.NewCalls(env),
+		pending.NewTimers(env), machine.New(env), call.NewExport(env))}
 	line = strings.ReplaceAll(line, "DIR", o.Dir)
 	if ids != "" {
 		line += " --endpoints " + strings.Join(endpoints, ",")

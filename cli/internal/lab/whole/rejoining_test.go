@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/rejoin"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/repair"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
@@ -17,7 +17,7 @@ func TestRejoinSavesTheMachinesWithNoOtherVoter(t *testing.T) {
 		h.Pass(4 * time.Second)
 		h.add(holder.ID, "a", 1)
 		holder.Kill()
-		code, got := runLocal(t, rejoin.New, "rejoin", holder.Dir())
+		code, got := runLocal(t, repair.NewRejoin, "rejoin", holder.Dir())
 		saved := must(filepath.Glob(filepath.Join(holder.Dir(), "*.snap.before-rejoin-*")))
 		if code != exit.OK || len(saved) != 1 || !strings.Contains(got, saved[0]) {
 			t.Fatalf("got code %d, the files %q, and %s", code, saved, got)

@@ -5,7 +5,7 @@
 // the process, so no answer is ever stale. Containers on the network of the host share the names of
 // such sockets, so the name contains the mount namespace, which each container has for itself.
 //
-// Read next: cli/internal/cmd/ready.
+// Read next: cli/internal/cmd/repair/ready.go.
 package container
 
 import (

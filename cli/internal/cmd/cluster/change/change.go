@@ -1,5 +1,3 @@
-// Package change implements the commands that change the membership of a cluster: add, promote,
-// demote, remove and address.
 package change
 
 import (
@@ -63,7 +61,8 @@ var verbs = []verb{
 			"  tidelock cluster address 3 10.0.0.9:9103", nil},
 }
 
-// New returns the commands.
+// New returns the commands that change the membership of a cluster: add, promote, demote, remove
+// and address.
 func New(env connect.Env) []*cli.Command {
 	commands := make([]*cli.Command, len(verbs))
 	for i := range verbs {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/members"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/inspect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -45,7 +45,7 @@ func (o outcome) Text(w io.Writer) error {
 	} else {
 		quote.Fprintf(&b, "OK leader=%d index=%d\n%s\n", o.leader, o.Index, words(o.After))
 	}
-	if err := members.Table(&b, o.Members, o.leader, true); err != nil {
+	if err := inspect.MemberTable(&b, o.Members, o.leader, true); err != nil {
 		return err
 	}
 	if o.Start != "" && !o.isRunning {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/moves"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -243,7 +242,7 @@ func drain(
 		if o.Change.Plan {
 			continue
 		}
-		if err := moves.Drain(ctx, o.Options, c, id); err != nil {
+		if err := Drain(ctx, o.Options, c, id); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/admit"
+	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/change"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/e2e"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
@@ -53,7 +53,7 @@ func TestLateVoterIsAdmitted(t *testing.T) {
 	s.stopNode(lost)
 	s.nodes[2].start(t)
 	s.found("not_counted", "tidelock cluster admit 3", 3)
-	if out, code := s.run(admit.New, "admit", "3"); code != exit.OK {
+	if out, code := s.run(change.NewAdmit, "admit", "3"); code != exit.OK {
 		t.Fatalf("got code %d: %s", code, out)
 	}
 	s.write(1)
