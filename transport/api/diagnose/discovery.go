@@ -175,7 +175,7 @@ func (v *View) FitToDiscovery(f *Finding) {
 func (v *View) fitStep(s Step) Step {
 	id := cmp.Or(s.Nodes...)
 	switch {
-	case begins(asTyped(s.Command), "tidelock", "cluster", "add"):
+	case begins(s.Command, "tidelock", "cluster", "add"):
 		return startNew()
 	case s.Act == actStartEmpty:
 		return v.startEmptyAsUsual(s)

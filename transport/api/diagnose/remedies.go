@@ -214,13 +214,9 @@ func (f *Finding) adviseLoss(c *Condition, loses Loss, steps ...Step) {
 	f.Advise(Remedy{If: c, Loses: &loses, Steps: steps})
 }
 
-// Advise adds a remedy, and its text to Next, unless the finding has it. Commands are given as
-// people type them; see byLink.
+// Advise adds a remedy, and its text to Next, unless the finding has it.
 func (f *Finding) Advise(r Remedy) {
 	r.Steps = slices.Clone(r.Steps)
-	for i, s := range r.Steps {
-		r.Steps[i].Command = byLink(s.Command)
-	}
 	if slices.ContainsFunc(f.Remedies, func(o Remedy) bool { return reflect.DeepEqual(o, r) }) {
 		return
 	}
@@ -287,7 +283,7 @@ func (s Step) line(text, sep string) string {
 		text += sep + strings.Join(before, ", ")
 	}
 	var quoted []string
-	for _, word := range slices.Concat(asTyped(s.Command), s.Flags) {
+	for _, word := range slices.Concat(s.Command, s.Flags) {
 		quoted = append(quoted, quote.Shell(word))
 	}
 	if text != "" && quoted != nil {
@@ -338,10 +334,21 @@ func (f *Finding) rewrite(change func(command []string) []string) {
 	}
 }
 
+// clientCommands are the commands of tidelock in remedies that have the flags of a client.
+var clientCommands = []string{
+	"access", "calls", "cluster", "machine", "recover", "role", "script", "status", "timers",
+	"timezones", "token", "user",
+}
+
 // asksCluster reports whether a step has a command with the flags of a client.
 func (s Step) asksCluster() bool {
-	c := byLink(s.Command)
-	return begins(c, clientLink) || begins(c, "tidelock", "recover")
+	c := s.Command
+	return len(c) > 1 && c[0] == "tidelock" && slices.Contains(clientCommands, c[1])
+}
+
+// begins reports whether a command begins with some words.
+func begins(c []string, words ...string) bool {
+	return len(c) >= len(words) && slices.Equal(c[:len(words)], words)
 }
 
 // onMachine makes the commands of a finding about the default machine act on another, and its

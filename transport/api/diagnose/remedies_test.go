@@ -31,7 +31,7 @@ if the data of node 2 is lost for good (recent writes to machine it's may be los
 	}
 	got, err := json.Marshal(f.Remedies[1])
 	want = `{"if":{"name":"persists","text":"this persists"},"steps":[{"act":"run","command":` +
-		`["raft-client","script","push","FILE","--endpoints","a b","--on-machine","it's"],` +
+		`["tidelock","script","push","FILE","--endpoints","a b","--on-machine","it's"],` +
 		`"fill":["FILE"]}]}`
 	if string(got) != want || err != nil {
 		t.Errorf("got %s, %v\nwant %s", got, err, want)
@@ -58,7 +58,7 @@ func TestEveryFindingHasARemedyThatStartsNoNodeAlone(t *testing.T) {
 		}
 		for _, r := range f.Remedies {
 			if len(r.Steps) == 0 || slices.ContainsFunc(r.Steps, func(s Step) bool {
-				return slices.Contains(s.Command, "raft-node") ||
+				return begins(s.Command, "tidelock", "node") ||
 					s.Act == actStartEmpty && !slices.Contains(s.Flags, "--join")
 			}) {
 				t.Errorf("%s: got %+v", f.Cause, r)

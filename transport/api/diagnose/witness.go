@@ -24,21 +24,32 @@ func (v *View) Consult(ask func(endpoint string) (Overview, error)) {
 	for _, r := range at[:min(len(at), maxWitnesses)] {
 		if s, err := ask(r.Node.Endpoint); err == nil && s.Leader != 0 {
 			v.witness, v.witnessAt = &s, r.Node.Endpoint
-			markFitted(s.Findings)
+			adoptSteps(s.Findings)
 			return
 		}
 	}
 }
 
-// markFitted sets Step.isFitted in the findings of a witness, whose JSON lacks it.
-func markFitted(findings []Finding) {
+// adoptSteps makes the steps in the findings of a witness like those of the rules. Their JSON lacks
+// Step.isFitted, and a node of 0.10 begins a command with the name of a link.
+func adoptSteps(findings []Finding) {
 	for _, f := range findings {
 		for _, r := range f.Remedies {
-			for i := range r.Steps {
-				r.Steps[i].isFitted = true
+			for i, s := range r.Steps {
+				r.Steps[i].isFitted, r.Steps[i].Command = true, withoutLink(s.Command)
 			}
 		}
 	}
+}
+
+func withoutLink(c []string) []string {
+	switch {
+	case begins(c, "raft-node"):
+		return slices.Concat([]string{"tidelock", "node"}, c[1:])
+	case begins(c, "raft-client"):
+		return slices.Concat([]string{"tidelock"}, c[1:])
+	}
+	return c
 }
 
 // withWitnessed adds the errors that the witness has found.

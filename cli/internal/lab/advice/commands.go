@@ -50,7 +50,7 @@ func paste(o *operator, step diagnose.Step) (line []string) {
 		}
 		line = append(line, word)
 	}
-	if line[0] == "tidelock" && line[1] != "recover" { // it asks no node
+	if line[0] == "tidelock" && line[1] != "recover" && !isOfClient(line) { // it asks no node
 		return line
 	}
 	if !strings.Contains(fmt.Sprint(line), "--endpoints") {
@@ -68,14 +68,14 @@ func runPasted(o *operator, line []string) (string, error) {
 	o.demand(ruleCured, "commands", !errors.Is(err, errEndless), "%q runs for more than %v", line,
 		patience)
 	failed, ok := errors.AsType[*commandError](err)
-	o.demand(ruleCured, "commands", !ok || failed.code != exit.Usage || line[0] != "raft-client",
+	o.demand(ruleCured, "commands", !ok || failed.code != exit.Usage || !isOfClient(line),
 		"%q cannot be pasted: %v", line, err)
 	return out, err
 }
 
 // look runs a command that changes nothing, if it is one of the product.
 func look(o *operator, step diagnose.Step) error {
-	if step.Command[0] == "raft-client" {
+	if isOfClient(step.Command) {
 		_, _ = runPasted(o, append(paste(o, step), "--timeout=1s"))
 	}
 	return nil

@@ -11,7 +11,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
-	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
 // TestAdvisedCommandsExist reads the commands of remedies from the source, since the seeds do not
@@ -28,13 +27,11 @@ func TestAdvisedCommandsExist(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range advised.FindAllStringSubmatch(string(source), -1) {
-			var f diagnose.Finding
-			f.Advise(diagnose.Remedy{Steps: []diagnose.Step{{Command: strings.Fields(m[1])}}})
-			words := f.Remedies[0].Steps[0].Command
-			if words[0] == "raft-node" { // the operator starts nodes without it
+			words := strings.Fields(m[1])
+			if words[1] == "node" { // the operator starts nodes without it
 				continue
 			}
-			c := rootOf(words[0], connect.Env{})
+			c := rootOf(connect.Env{})
 			for _, word := range words[1:] {
 				if name, isFlag := strings.CutPrefix(word, "--"); isFlag && !hasFlag(c, name) {
 					t.Errorf("%s: %s: no flag %s", path, m[1], word)

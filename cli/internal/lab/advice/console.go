@@ -64,7 +64,7 @@ type console struct {
 	parsing *sync.Mutex    // see rules.Config
 }
 
-// line returns a command of raft-client with the flags for a way.
+// line returns a client command with the flags for a way.
 func (c *console) line(y asking, words ...string) []string {
 	var endpoints []string
 	for _, h := range y.endpoints {
@@ -73,7 +73,7 @@ func (c *console) line(y asking, words ...string) []string {
 	if y.isAtGateway() {
 		endpoints = []string{whole.GatewayAddr}
 	}
-	line := append([]string{"raft-client"}, words...)
+	line := append([]string{"tidelock"}, words...)
 	if y.hasToken && c.w.Users.AdminFile != "" {
 		line = append(line, "--token-file", c.w.Users.AdminFile)
 	}
@@ -86,8 +86,7 @@ const patience = 2 * time.Minute
 // errEndless is the error of a command that the operator has interrupted.
 var errEndless = errors.New("advice: the command does not end")
 
-// run runs tidelock or its link raft-client, as Step.Command names them, and returns its standard
-// output.
+// run runs a command of tidelock, and returns its standard output.
 func (c *console) run(line []string) (string, error) {
 	c.parsing.Lock()
 	parsed := sync.OnceFunc(c.parsing.Unlock)
@@ -102,14 +101,13 @@ func (c *console) run(line []string) (string, error) {
 		},
 		DialPeer: c.dial,
 	}
-	root := rootOf(line[0], env)
-	if root == nil {
+	if line[0] != "tidelock" {
 		return "", fmt.Errorf("there is no program %s", line[0])
 	}
 	ctx, interrupt := context.WithCancel(context.Background()) // a deadline would replace --timeout
 	defer interrupt()
 	defer time.AfterFunc(patience, interrupt).Stop()
-	code := program.Run(ctx, env.Streams, root, line)
+	code := program.Run(ctx, env.Streams, rootOf(env), line)
 	if ctx.Err() != nil {
 		return out.String(), errEndless
 	}
@@ -119,25 +117,24 @@ func (c *console) run(line []string) (string, error) {
 	return out.String(), nil
 }
 
-// rootOf returns the commands of a program that the operator uses, or nil.
-func rootOf(name string, env connect.Env) *cli.Command {
-	root := &cli.Command{Name: name}
-	switch name {
-	case "tidelock":
-		root.Subcommands = []*cli.Command{
-			recover.New(env), repair.NewRejoin(env.Streams), log.New(env),
-			repair.NewAcceptReplay(env.Streams),
-			restore.New(env.Streams), repair.NewReady(env.Streams),
-		}
-	case "raft-client":
-		root.Subcommands = append(credentials.NewUsers(env), cluster.New(env), script.New(env),
-			inspect.NewNodeStatus(env),
-			pending.NewCalls(env), machine.New(env), log.New(env), pending.NewTimers(env),
-			pending.NewTimezones(env))
-	default:
-		return nil
-	}
-	return root
+// rootOf returns the commands of tidelock that the operator uses.
+func rootOf(env connect.Env) *cli.Command {
+	return &cli.Command{Name: "tidelock", Subcommands: append(clientCommands(env),
+		recover.New(env), log.New(env), restore.New(env.Streams), repair.NewRejoin(env.Streams),
+		repair.NewAcceptReplay(env.Streams), repair.NewReady(env.Streams))}
+}
+
+// clientCommands returns those that only ask a running cluster.
+func clientCommands(env connect.Env) []*cli.Command {
+	return append(credentials.NewUsers(env), cluster.New(env), script.New(env), machine.New(env),
+		inspect.NewNodeStatus(env), pending.NewCalls(env), pending.NewTimers(env),
+		pending.NewTimezones(env))
+}
+
+// isOfClient reports whether a line runs one of clientCommands.
+func isOfClient(line []string) bool {
+	return line[0] == "tidelock" && slices.ContainsFunc(clientCommands(connect.Env{}),
+		func(c *cli.Command) bool { return c.Name == line[1] })
 }
 
 // commandError is the error of a command that has run.

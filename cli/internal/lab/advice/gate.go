@@ -36,7 +36,7 @@ func nodeByNode(steps []diagnose.Step) (list []diagnose.Step) {
 // awaitSafe waits for the gate of a planned stop.
 func awaitSafe(o *operator, step diagnose.Step) error {
 	passes := passesStatus
-	if step.Command[0] == "tidelock" {
+	if step.Command[1] == "ready" {
 		passes = passesSafez
 	}
 	for range gateTries {

@@ -32,7 +32,7 @@ func lostNodeGuide(f diagnose.Finding) []diagnose.Remedy {
 		}
 	}
 	return []diagnose.Remedy{
-		remedy("refuses", "ask_there", "raft-client", "cluster", "why", "--data", "DIR"),
+		remedy("refuses", "ask_there", "tidelock", "cluster", "why", "--data", "DIR"),
 		remedy("refuses", "follow_error"),
 		remedy("persists", "fix_network"),
 	}

@@ -60,7 +60,7 @@ func add(ctx context.Context, c *cluster) error {
 	if err := json.Unmarshal([]byte(output), &added); err != nil || added.Start == "" {
 		return fmt.Errorf("cluster add: %v: %s", err, output)
 	}
-	n.Args = slices.Concat(strings.Fields(added.Start)[1:], c.flags, []string{"--data", n.Dir})
+	n.Args = slices.Concat(strings.Fields(added.Start)[2:], c.flags, []string{"--data", n.Dir})
 	if err := n.Start(); err != nil {
 		return err
 	}

@@ -28,12 +28,12 @@ func (c *Cluster) Join(t *testing.T, words ...string) *Node {
 		o = c.Client(t, words...)
 		return !strings.Contains(o.Out, `"error":"pending"`)
 	})
-	o.Want(t, exit.OK, `"start":"raft-node --id `+fmt.Sprint(id))
+	o.Want(t, exit.OK, `"start":"tidelock node --id `+fmt.Sprint(id))
 	var added struct{ Start string }
 	if err := json.Unmarshal([]byte(o.Out), &added); err != nil || added.Start == "" {
 		t.Fatal("the node was not added")
 	}
-	n.args = append(strings.Fields(added.Start)[1:], "--data", n.Dir, "--api-listen", n.API)
+	n.args = append(strings.Fields(added.Start)[2:], "--data", n.Dir, "--api-listen", n.API)
 	c.nodes = append(c.nodes, n)
 	n.Restart(t)
 	return n

@@ -41,7 +41,7 @@ var advised = []struct {
 	{"zone_needed", "forget", []string{"a", "b", "c"}, false, adviser.giveUpZone},
 }
 
-const initLine = "raft-node init"
+const initLine = "tidelock node init"
 
 // TestAdviceCuresTheFindingsOfDiscovery raises each finding, and follows its advice. The cluster
 // must then come to rest with all acknowledged writes, and the finding must be gone.
@@ -173,7 +173,7 @@ func (a adviser) run(command []string) {
 	}
 	var op string
 	var id core.NodeID
-	_, err := fmt.Sscanf(line, "raft-client cluster %s %d", &op, &id)
+	_, err := fmt.Sscanf(line, "tidelock cluster %s %d", &op, &id)
 	a.Check(err)
 	_, err = a.Operate(whole.Patience, command[1:]...)
 	a.Check(err)
@@ -314,7 +314,7 @@ func (a adviser) loseZone() {
 	id := a.Hosts[2].Seen().Node
 	a.Kill(a.Hosts[2])
 	a.Pass(3 * time.Second)
-	a.run([]string{"raft-client", "cluster", "remove", fmt.Sprint(id)})
+	a.run([]string{"tidelock", "cluster", "remove", fmt.Sprint(id)})
 	a.AwaitSettled()
 	a.Adopt()
 }

@@ -177,8 +177,7 @@ func run(ctx, moving context.Context, o Options) (outcome, error) {
 		if err != nil {
 			return outcome{}, err
 		}
-		out.flags, out.added = startFlags(step, report.Members, &status), step.Node
-		out.Start = "raft-node " + out.flags
+		out.Start, out.added = start(step, report.Members, &status), step.Node
 		out.certName = certName(step.Node, &status)
 		for _, b := range blanks(&status) {
 			out.Notes = append(out.Notes, b.note)

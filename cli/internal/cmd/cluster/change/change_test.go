@@ -95,8 +95,7 @@ func TestChangeForPrograms(t *testing.T) {
 		`"after":{"voters":3,"majority":2,"answer":3,"spare":1},"joint":true,"refused":"because",` +
 		`"members":[{"id":1,"addr":"h:9001","role":"voter","alive":true},` +
 		`{"id":4,"addr":"k:9004","role":"joining"}],` +
-		`"start":"` + strings.NewReplacer(`\`, `\\`, "tidelock node", "raft-node").Replace(named) +
-		`--bind k --join 1=h:9001"}` + "\n"
+		`"start":"` + strings.ReplaceAll(named, `\`, `\\`) + `--bind k --join 1=h:9001"}` + "\n"
 	if got.Code != exit.OK || got.Out != want {
 		t.Errorf("got %+v\nwant %s", got, want)
 	}
@@ -153,9 +152,9 @@ func TestStartNamesEveryTransport(t *testing.T) {
 			"--transport tcp,grpc --bind k --listen grpc://k:9104,tcp://HOST:PORT"},
 	} {
 		step := core.ChangeStep{Node: 4, Addr: core.Addr(c.addr)}
-		got := startFlags(step, []core.MemberStatus{{ID: 1, Addr: "a;b:1"}},
+		got := start(step, []core.MemberStatus{{ID: 1, Addr: "a;b:1"}},
 			&core.NodeStatus{Transport: c.runs})
-		if want := "--id 4 " + c.want + " --join '1=a;b:1'"; got != want {
+		if want := "tidelock node --id 4 " + c.want + " --join '1=a;b:1'"; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}

@@ -18,12 +18,11 @@ type outcome struct {
 	Index  core.Index `json:"index,omitempty"`
 	Plan   bool       `json:"plan,omitempty"` // nothing was changed
 	core.ChangeReport
-	Start  string   `json:"start,omitempty"` // starts the added node, by the name of the link
+	Start  string   `json:"start,omitempty"` // how to start the node that was added
 	Notes  []string `json:"notes,omitempty"` // what replaces the placeholders in Start
 	added  core.NodeID
 	leader core.NodeID
 
-	flags     string // those of Start
 	isRunning bool   // the added node answers, so a person needs no Start
 	certName  string // see certName
 }
@@ -49,7 +48,7 @@ func (o outcome) Text(w io.Writer) error {
 		return err
 	}
 	if o.Start != "" && !o.isRunning {
-		quote.Fprintf(&b, "\nstart it with:\n  tidelock node %s\n", o.flags)
+		quote.Fprintf(&b, "\nstart it with:\n  %s\n", o.Start)
 		for _, note := range o.Notes {
 			quote.Fprintf(&b, "%s\n", note)
 		}

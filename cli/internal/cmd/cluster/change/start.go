@@ -15,9 +15,9 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/secure"
 )
 
-// startFlags returns the flags that start the added node.
-func startFlags(step core.ChangeStep, all []core.MemberStatus, as *core.NodeStatus) string {
-	command := fmt.Sprintf("--id %d", step.Node)
+// start returns the command line that starts the added node.
+func start(step core.ChangeStep, all []core.MemberStatus, as *core.NodeStatus) string {
+	command := fmt.Sprintf("tidelock node --id %d", step.Node)
 	if name := as.ClusterName; name != "" && name != defaults.Cluster {
 		command += " --cluster " + quote.Shell(name)
 	}

@@ -9,8 +9,8 @@ import (
 
 func TestConsequenceIsOneLineUnlessAllAreAskedFor(t *testing.T) {
 	remedies := []diagnose.Remedy{{Steps: []diagnose.Step{
-		{Command: []string{"raft-client", "machine", "describe", "raft-client"}},
-		{Command: []string{"raft-node", "init"}},
+		{Command: []string{"tidelock", "machine", "describe", "raft-client"}},
+		{Command: []string{"tidelock", "node", "init"}},
 	}}}
 	r := diagnose.Report{Headline: "h", Findings: []diagnose.Finding{
 		{Severity: "error", Cause: "a", Text: "A", Evidence: []string{"x"}, Remedies: remedies,
