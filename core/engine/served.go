@@ -124,8 +124,8 @@ func (w *levelWatch) ask(e *Engine, root *group) {
 // oldMemberText returns the text of core.UnreadyOldMember. Level N belongs to release 0.N.
 func (g *group) oldMemberText() string {
 	return fmt.Sprintf("node %d was seen with a release before 0.%d; either upgrade all nodes to "+
-		"0.%[2]d first, or stop all nodes, copy their data directories, and start this release on each",
-		g.levelWatch.old[0], g.config.ServedLevel)
+		"0.%[2]d and 0.%d first, or stop all nodes, copy their data directories, and start this "+
+		"release on each", g.levelWatch.old[0], g.config.ServedLevel, core.PeerLevel)
 }
 
 // oldLevelText returns the text of core.UnreadyOldLevel.

@@ -142,5 +142,6 @@ func (h *Handler) takeClockReport(m *core.Message) bool {
 		return false
 	}
 	h.config.Agreed.record(m.From, m.Wall(), asked, h.now)
+	h.warnOfOldVoter(m)
 	return true
 }

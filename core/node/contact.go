@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -101,6 +102,22 @@ func (h *Handler) recordContacts(messages []core.Message) {
 			messages[i] = core.Message{}
 		}
 	}
+}
+
+// oldVoterPause is the time between two lines of warnOfOldVoter, in nanoseconds.
+const oldVoterPause = 60_000_000_000
+
+// warnOfOldVoter logs the sender of a reply if it lacks core.PeerLevel. For one that also lacks
+// core.ServedLevel, see core.UnreadyOldMember.
+func (h *Handler) warnOfOldVoter(reply *core.Message) {
+	level := reply.FeatureLevel()
+	if level < core.ServedLevel || level >= core.PeerLevel || h.now < h.oldWarnAt {
+		return
+	}
+	h.oldWarnAt = h.now + oldVoterPause
+	h.config.Log.Error("a voter runs a release that is too old for this one", "voter", reply.From,
+		"release", fmt.Sprintf("0.%d", level),
+		"next", fmt.Sprintf("upgrade it to 0.%d first; see tidelock cluster why", core.PeerLevel))
 }
 
 // recordContact records that a message from a node has arrived. If there is no room, it replaces

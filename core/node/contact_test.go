@@ -1,6 +1,8 @@
 package node
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -104,5 +106,24 @@ func TestProbeCommitsAndChangesNothing(t *testing.T) {
 	w.sleep(5 * second)
 	if proved {
 		t.Error("a leader without a majority has proved that it commits")
+	}
+}
+
+func TestVoterOfAnOldReleaseIsLoggedOnceAMinute(t *testing.T) {
+	for level, want := range map[core.FeatureLevel]int{8: 0, 9: 2, core.PeerLevel: 0} {
+		var log strings.Builder
+		h := newWorld(t, 5, 3).hosts[0].handler
+		h.config.Log = slog.New(slog.NewTextHandler(&log, nil))
+		h.config.Agreed = NewAgreedClock(h.config.Clock)
+		for h.now = second; h.now < 100*second; h.now += second {
+			reply := core.Message{Kind: core.MsgPreVoteReply, From: 2}
+			reply.SetCandidate(core.DiskID(h.now))
+			reply.SetFeatureLevel(level)
+			h.recordContacts([]core.Message{reply})
+		}
+		const line = `voter=2 release=0.9 next="upgrade it to 0.10 first`
+		if strings.Count(log.String(), line) != want || strings.Count(log.String(), "\n") != want {
+			t.Errorf("level %d: got %q, want %d lines", level, &log, want)
+		}
 	}
 }

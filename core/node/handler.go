@@ -42,6 +42,7 @@ type Handler struct {
 	greeted   []contact    // the voters that greet has kept in touch with, and since when
 	started   core.Instant // when announce was called
 	greetAt   core.Instant // when to greet next; zero: never
+	oldWarnAt core.Instant // when warnOfOldVoter may log again
 	roleCheck core.Instant // when to check for groups without a leader next
 	roleLines roleLines
 	reach     reach

@@ -234,7 +234,9 @@ var welcome = wire.Welcome{
 }
 
 // greeting returns a welcome and the origin that follows it.
-func greeting(w wire.Welcome) []byte { return wire.Origin{Slots: true}.Append(w.Append(nil)) }
+func greeting(w wire.Welcome) []byte {
+	return wire.Origin{MaxToken: core.MaxJWTLength}.Append(w.Append(nil))
+}
 
 // TestServerThatBreaksTheProtocolIsLeft checks the errors for invalid welcomes and replies.
 func TestServerThatBreaksTheProtocolIsLeft(t *testing.T) {

@@ -8,6 +8,9 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
+// oldMaxToken is the size of the longest token that a server before 0.10 decodes.
+const oldMaxToken = 8 << 10
+
 // appendFrame appends a request to out. It sends long credentials once, and then the number of
 // their slot. A status request has only one attempt, so it does not risk an empty slot. The caller
 // holds mu.
@@ -54,12 +57,10 @@ func (c *conn) slotOf(credentials []byte) []byte {
 	return slot
 }
 
-// adopt records whether the server is too old: it has slots if and only if it is of 0.9 or later.
+// adopt records whether the server is too old: it states the size of its tokens from 0.10 on.
 func (c *conn) adopt(o wire.Origin) {
-	c.isTooOld, c.maxToken = !o.Slots, cmp.Or(o.MaxToken, wire.FormerMaxToken)
-	if o.Slots {
-		c.slots = map[*byte][]byte{}
-	}
+	c.isTooOld, c.maxToken = o.MaxToken == 0, cmp.Or(o.MaxToken, oldMaxToken)
+	c.slots = map[*byte][]byte{}
 }
 
 // stopSlots makes all further requests carry their credentials.

@@ -15,7 +15,7 @@ import (
 func wantTooOld(t *testing.T, err error) {
 	t.Helper()
 	if !errors.Is(err, client.ErrUnavailable) || !errors.Is(err, client.ErrRefused) ||
-		errors.Is(err, core.ErrUnknownOutcome) || !strings.Contains(err.Error(), "0.9 or later") {
+		errors.Is(err, core.ErrUnknownOutcome) || !strings.Contains(err.Error(), "0.10 or later") {
 		t.Errorf("got %v, want a refusal that names the release", err)
 	}
 }
@@ -30,10 +30,11 @@ func TestRefusedVersionNamesTheOldestRelease(t *testing.T) {
 	}
 }
 
-// TestNodeBefore09IsAskedOnlyForItsStatus has a server that accepts the handshake, and has no
-// slots.
-func TestNodeBefore09IsAskedOnlyForItsStatus(t *testing.T) {
-	hi := wire.Origin{LongTokens: true}.Append(welcome.Append(nil))
+// originOf09 is the origin that a node or gateway of 0.9 sends.
+var originOf09 = wire.Origin{Slots: true}
+
+func TestNodeOf09IsAskedOnlyForItsStatus(t *testing.T) {
+	hi := originOf09.Append(welcome.Append(nil))
 	address := scripted(t, hi, func(link net.Conn) {
 		frames := wire.NewReader(link, 1000)
 		for payload, err := frames.Next(); err == nil; payload, err = frames.Next() {
@@ -58,20 +59,20 @@ func TestNodeBefore09IsAskedOnlyForItsStatus(t *testing.T) {
 	}
 }
 
-func TestNodeBefore09IsPassedOver(t *testing.T) {
+func TestNodeOf09IsPassedOver(t *testing.T) {
 	serve := func(o wire.Origin) string {
 		return scripted(t, o.Append(welcome.Append(nil)), func(link net.Conn) {
 			frames := wire.NewReader(link, 1000)
 			for payload, err := frames.Next(); err == nil; payload, err = frames.Next() {
 				var r wire.Request
-				if err := r.Decode(payload); err != nil || !o.Slots {
+				if err := r.Decode(payload); err != nil || o == originOf09 {
 					t.Errorf("got the request %+v, %v", r, err)
 				}
 				_, _ = link.Write((&wire.Reply{ID: r.ID}).AppendFrame(nil))
 			}
 		})
 	}
-	old, present := wire.Origin{LongTokens: true}, wire.Origin{LongTokens: true, Slots: true}
+	old, present := originOf09, wire.Origin{MaxToken: core.MaxJWTLength}
 	for range 20 { // a client begins at a random endpoint
 		c := open(t, client.Config{Endpoints: []string{serve(old), serve(old), serve(present)}})
 		if _, err := c.Do(t.Context(), get("x")); err != nil {
@@ -80,9 +81,9 @@ func TestNodeBefore09IsPassedOver(t *testing.T) {
 	}
 }
 
-// TestNodeOf09GetsNoTokenThatItCannotDecode for which it would close the connection.
-func TestNodeOf09GetsNoTokenThatItCannotDecode(t *testing.T) {
-	hi := wire.Origin{LongTokens: true, Slots: true}.Append(welcome.Append(nil))
+// TestNodeGetsNoTokenThatItCannotDecode for which it would close the connection.
+func TestNodeGetsNoTokenThatItCannotDecode(t *testing.T) {
+	hi := wire.Origin{MaxToken: 8192}.Append(welcome.Append(nil))
 	address := scripted(t, hi, func(link net.Conn) {
 		frames := wire.NewReader(link, 1<<20)
 		for payload, err := frames.Next(); err == nil; payload, err = frames.Next() {
@@ -93,7 +94,7 @@ func TestNodeOf09GetsNoTokenThatItCannotDecode(t *testing.T) {
 		}
 	})
 	c, r := open(t, client.Config{Endpoints: []string{address}}), get("x")
-	longest := "a.b." + strings.Repeat("c", wire.FormerMaxToken-4)
+	longest := "a.b." + strings.Repeat("c", 8192-4)
 	for token, want := range map[string]string{longest: longest, longest + "c": "too-long:8193:8192"} {
 		r.Credentials = &core.Credentials{Token: token}
 		if reply, err := c.Do(t.Context(), r); err != nil || string(reply.Value) != want {

@@ -31,6 +31,7 @@ var consequences = []consequence{
 		causes: []cause{causeMachineNoQuorum}, effects: []cause{causeReplicaFails},
 		isLocal: true, isOfMachines: true,
 	},
+	{causes: []cause{causeVersionSkew}, effects: []cause{causeSurveyFailed}},
 	{causes: []cause{causeDown}, effects: []cause{causeUnresolvedName}, isLocal: true},
 	{
 		causes: []cause{

@@ -42,48 +42,58 @@ func notUpgraded(v *View) []Finding {
 	return []Finding{f}
 }
 
-// refusedRaise detects nodes that wait for core.ServedLevel under a leader of the previous release.
-// Only a leader of this release raises the level while a member is silent.
-func refusedRaise(v *View) []Finding {
-	waiting := v.unreadyFor(core.UnreadyOldLevel)
-	if len(waiting) == 0 || v.Leader == nil || slices.Contains(waiting, v.Leader) {
-		return nil
-	}
-	members := v.Leader.Group.Members
-	at := slices.IndexFunc(members, func(m core.MemberStatus) bool {
-		return !m.Alive && m.ID != v.Leader.ID
-	})
-	if at < 0 {
-		return nil
-	}
-	f := finding(Error, causeNotUpgraded, waiting, "commands fail at %s until the cluster has "+
-		"feature level %d", names(waiting), core.ServedLevel)
-	f.saw("the leader, node %d, runs the previous release, which raises no level while node %d is "+
-		"silent", v.Leader.ID, members[at].ID)
-	if voter := slices.IndexFunc(waiting, (*Replica).isVoter); voter >= 0 {
-		f.advise(run("tidelock cluster transfer %d", waiting[voter].ID).
-			saying("that node raises the level"))
-	} else {
-		f.advise(update(v.Leader.ID))
-	}
-	return []Finding{f}
-}
-
-// besideOldMember detects nodes that do not serve because a member lacks core.ServedLevel.
+// besideOldMember detects members that lack core.PeerLevel. Beside one that also lacks
+// core.ServedLevel, nodes of this release do not serve.
 func besideOldMember(v *View) []Finding {
-	waiting := v.unreadyFor(core.UnreadyOldMember)
-	if len(waiting) == 0 {
+	var f Finding
+	switch waiting, old := v.unreadyFor(core.UnreadyOldMember), v.oldMembers(); {
+	case len(waiting) > 0:
+		f = finding(Error, causeVersionSkew, waiting, "%s cannot serve beside a release before 0.%d",
+			names(waiting), core.ServedLevel)
+		f.saw("%s", waiting[0].Group.Unready)
+		f.advise(do(actRevert, "restart %s with the binary that ran before, and upgrade all nodes to "+
+			"0.%d and 0.%d first", names(waiting), core.ServedLevel, core.PeerLevel).at(f.Nodes...))
+	case len(old) > 0:
+		f = finding(Error, causeVersionSkew, old, "the release of %s is older than 0.%d", names(old),
+			core.PeerLevel)
+		f.saw("such a node replicates, but clients and gateways of this release do not use it")
+		f.advise(do(actUpdate, "upgrade %s to 0.%d first, one node at a time", names(old),
+			core.PeerLevel).at(f.Nodes...).stopping())
+	default:
 		return nil
 	}
-	f := finding(Error, causeVersionSkew, waiting, "%s cannot serve beside a release before 0.%d",
-		names(waiting), core.ServedLevel)
-	f.saw("%s", waiting[0].Group.Unready)
-	f.advise(do(actRevert, "restart %s with the binary that ran before, and upgrade all nodes to "+
-		"0.%d first", names(waiting), core.ServedLevel).at(f.Nodes...))
 	f.adviseIf(when(ifChosen, nil, "the cluster may be down meanwhile"),
 		do(actUpdate, "stop all nodes, copy their data directories, and start this release on each").
 			at(ids(v.Replicas)...))
 	return []Finding{f}
+}
+
+// oldMembers returns the members that run with core.ServedLevel but without core.PeerLevel. It
+// leaves out those that lack the level of the cluster; see outdated.
+func (v *View) oldMembers() []*Replica {
+	return slices.DeleteFunc(slices.Clone(v.Replicas), func(r *Replica) bool {
+		level := r.supportedLevel()
+		return level < core.ServedLevel || level >= core.PeerLevel || v.isOutdated(r)
+	})
+}
+
+// supportedLevel returns the newest feature level of the release that a member runs, by its own
+// status or else by that of the leader. Zero: unknown.
+func (r *Replica) supportedLevel() core.FeatureLevel {
+	if r.Member == nil {
+		return 0
+	}
+	if r.Group != nil {
+		for _, m := range r.Group.Members {
+			if m.ID == r.ID && m.FeatureLevel != 0 {
+				return max(m.FeatureLevel, m.NewestLevel)
+			}
+		}
+	}
+	if !r.Member.Alive {
+		return 0
+	}
+	return max(r.Member.FeatureLevel, r.Member.NewestLevel)
 }
 
 // unreadyFor returns the replicas that have a core.GroupStatus.UnreadyCause.

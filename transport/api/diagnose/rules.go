@@ -10,7 +10,7 @@ var nodeRules = []rule{
 	startsWithoutRoom, loading, cannotGrow, closedNodes, idleIssuers, refused, notAsked,
 	waitingNodes, awaitingInit, forming,
 	each((*View).all, olderCopy), each((*View).answered, unconfirmed),
-	besideOldMember, refusedRaise,
+	besideOldMember,
 	nobodyAnswers, onlyGateway, otherEntries, noQuorum, wrongTransport, tlsMismatch,
 	wrongCertificate,
 	unresolvedName, wrongPort, partitioned, each((*View).answered, starting),

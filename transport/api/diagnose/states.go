@@ -257,7 +257,7 @@ func versionSkew(v *View) []Finding {
 		}
 		seen[version] = append(seen[version], r)
 	}
-	if len(seen) < 2 || len(v.unreadyFor(core.UnreadyOldMember)) > 0 { // see besideOldMember
+	if len(seen) < 2 || besideOldMember(v) != nil {
 		return nil
 	}
 	f := finding(Warning, causeVersionSkew, v.answered(), "nodes run %d versions of the "+

@@ -37,6 +37,10 @@ func (v *View) Survey(ctx context.Context, ask AskFunc) {
 	if i := slices.Index(at, v.Leader); i > 0 { // its directory is the newest
 		at[0], at[i] = at[i], at[0]
 	}
+	old := v.oldMembers() // a client asks them only for their status
+	if i := slices.IndexFunc(at, func(r *Replica) bool { return !slices.Contains(old, r) }); i > 0 {
+		at[0], at[i] = at[i], at[0]
+	}
 	v.surveyOutside(ask)
 	v.surveyAt(at[0], ask)
 	switch {
