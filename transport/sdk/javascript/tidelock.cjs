@@ -843,7 +843,6 @@ function trim(all, most) {
 var OWN_KEY = "tidelock:";
 var SESSION_KEY = `${OWN_KEY}session:`;
 var DROP_KEY = `${OWN_KEY}drop:`;
-var UNORDERED_SECONDS = 60;
 var Session = class {
   /**
    * If it is ordered, the cluster can apply the commands of a batch in their order. After its last
@@ -864,7 +863,6 @@ var Session = class {
     this.last = 0;
     this.settled = /* @__PURE__ */ new Set();
     this.seen = moment();
-    this.opened = now();
   }
   /** Records that the cluster has just had the session, and has accepted a token for it. */
   touch(token) {
@@ -877,8 +875,6 @@ var Session = class {
   }
   /** Reports whether new commands fit in. mayExpire: their node can say that they have not run. */
   hasRoom(commands, mayExpire) {
-    if (!this.isOrdered && now() - this.opened > UNORDERED_SECONDS)
-      return false;
     const isFresh = ageOf(this.seen) < (mayExpire ? this.keep : this.idle);
     return this.last + commands <= this.done + this.window && isFresh && !this.isRetired;
   }

@@ -6,8 +6,8 @@
 //  3. In an ordered session, the cluster applies a command only after the one before it in the
 //     request. It declines one that comes too early, and the Sequence sends that again.
 //
-// Step 3 does not cover keys, or a cluster of 0.9 below feature level 7. A Sequence then has one
-// request at a time, so only the commands within a request can change places.
+// Step 3 does not cover keys. A Sequence then has one request at a time, so only the commands
+// within a request can change places.
 
 import { Problem } from "./answers.js";
 import { type Attempt, Batch, type Flight, Lane, type SessionFor } from "./lanes.js";

@@ -1,7 +1,7 @@
 // Sessions, which let the cluster apply a command once and then drop its result.
 
 import { stamp } from "./machines.js";
-import { type Moment, ageOf, moment, now } from "./platform.js";
+import { type Moment, ageOf, moment } from "./platform.js";
 
 /**
  * Begins the keys that a client makes up. Only an Unknown hands one out, so whoever passes one in
@@ -10,8 +10,6 @@ import { type Moment, ageOf, moment, now } from "./platform.js";
 export const OWN_KEY = "tidelock:";
 export const SESSION_KEY = `${OWN_KEY}session:`;
 export const DROP_KEY = `${OWN_KEY}drop:`; // before the id of a machine
-
-const UNORDERED_SECONDS = 60; // after which a cluster is asked again for an ordered session
 
 /** The place of a command in a session. */
 export interface Ticket {
@@ -34,7 +32,6 @@ export class Session {
   private last = 0;
   private readonly settled = new Set<number>();
   private seen = moment();
-  private readonly opened = now();
 
   /**
    * If it is ordered, the cluster can apply the commands of a batch in their order. After its last
@@ -61,7 +58,6 @@ export class Session {
 
   /** Reports whether new commands fit in. mayExpire: their node can say that they have not run. */
   hasRoom(commands: number, mayExpire: boolean): boolean {
-    if (!this.isOrdered && now() - this.opened > UNORDERED_SECONDS) return false;
     const isFresh = ageOf(this.seen) < (mayExpire ? this.keep : this.idle);
     return this.last + commands <= this.done + this.window && isFresh && !this.isRetired;
   }

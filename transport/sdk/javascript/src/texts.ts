@@ -2,8 +2,8 @@
 
 /**
  * Returns the id of the history that the message of other_history names. A proxy may drop the
- * header with it, and the error can get no member for it: the packages of 0.9 take an error with
- * an unknown member for that of a proxy.
+ * header with it, and the error can get no member for it: the packages take an error with an
+ * unknown member for that of a proxy.
  */
 export const historyIdIn = (message: string): string | undefined =>
   /the node has history ([0-9a-f]{16})/.exec(message)?.[1];

@@ -31,7 +31,6 @@ export declare class Session {
     private last;
     private readonly settled;
     private seen;
-    private readonly opened;
     /**
      * If it is ordered, the cluster can apply the commands of a batch in their order. After its last
      * use, it lasts for idle seconds, and most likely for keep seconds.

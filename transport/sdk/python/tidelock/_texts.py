@@ -7,8 +7,8 @@ from typing import Optional
 def history_id_in(refusal: bytes) -> Optional[str]:
     """Returns the id of the history that the message of other_history names.
 
-    A proxy may drop the header with it, and the error can get no member for it: the packages of
-    0.9 take an error with an unknown member for that of a proxy.
+    A proxy may drop the header with it, and the error can get no member for it: the packages take
+    an error with an unknown member for that of a proxy.
     """
     found = re.search(b"the node has history ([0-9a-f]{16})", refusal)
     return found[1].decode() if found else None
