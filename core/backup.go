@@ -37,7 +37,7 @@ type BackupStatus struct {
 	Error       string `json:"error,omitempty"` // why the last attempt failed, or why backups are late
 
 	// Lost is the name of a backup that the node has seen at Destination, and that is gone although it
-	// was not pruned. Versions before 0.9 report none.
+	// was not pruned.
 	Lost string `json:"lost,omitempty"`
 
 	// Conflict says why a restore would refuse to choose among the histories at Destination. Only the

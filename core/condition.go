@@ -259,7 +259,7 @@ type CrashingFunction struct {
 type ScriptCalls struct {
 	Installed Index           `json:"installed_index"` // the entry of the running script
 	Functions []FunctionCalls `json:"functions,omitempty"`
-	// HasRejections says that CallCount.Rejections are counted, as they are since release 0.9.
+	// HasRejections says that CallCount.Rejections are counted. It is always set.
 	HasRejections bool `json:"has_rejections,omitempty"`
 }
 

@@ -74,7 +74,6 @@ type StuckReplicas struct {
 const (
 	StuckSingle     = "single_replica" // the machine has no other replica
 	StuckNoMajority = "no_majority"    // no majority of its replicas answers
-	StuckLevel      = "feature_level"  // the cluster is below feature level 7
 	StuckNoNode     = "no_node"        // each other node is silent, is drained or has a replica
 	StuckZone       = "zone"           // each free node would give its zone a majority
 	StuckNoLibrary  = "no_library"     // each free node in a suitable zone lacks a library

@@ -117,8 +117,7 @@ type NodeStatus struct {
 	Peers   []PeerStatus  `json:"peers,omitempty"`  // the other nodes, ascending
 	Script  *ScriptStatus `json:"script,omitempty"` // only if the running and local scripts differ
 
-	// AgreedTime is Time corrected by the clocks of the voters. Credentials expire by it. Versions
-	// before 0.10 report none.
+	// AgreedTime is Time corrected by the clocks of the voters. Credentials expire by it.
 	AgreedTime int64 `json:"agreed_time_ns,omitempty"`
 
 	// Memory is nil for a gateway.
@@ -302,7 +301,7 @@ type GroupStatus struct {
 	LogTime int64 `json:"log_time_ns,omitempty"`
 
 	// LastTime is the Entry.Time of the last entry, while the replica knows no leader. It is 0 if
-	// that entry is applied: see AppliedTime. Versions before 0.9 report none.
+	// that entry is applied: see AppliedTime.
 	LastTime int64 `json:"last_time_ns,omitempty"`
 
 	// Replay describes the comparison with the node's earlier run; nil: none, or it has matched.

@@ -102,11 +102,11 @@ type Group struct {
 
 	// Wanted is the number of replicas that the machine should have, if it was given fewer; else
 	// zero. With WantedLater, the machine was created in a small cluster, and Wanted applies once
-	// that has enough nodes. Both need feature level 5.
+	// that has enough nodes. Both need feature level 5. The leader of core.DefaultGroup raises the
+	// number to Wanted once there are enough nodes.
 	Wanted      int  `json:"wanted_replicas,omitempty"`
 	WantedLater bool `json:"wanted_later,omitempty"`
-	// The leader of core.DefaultGroup raises the number to Wanted once there are enough nodes. A
-	// leader of 0.9 does so only with Grows, which needs feature level 8.
+	// Grows has no effect. Stored entries and snapshots have it, so it is part of the state.
 	Grows bool `json:"grows,omitempty"`
 
 	// From holds the replicas from before an unsettled move. If the move is Cancelled, the leader

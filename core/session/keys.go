@@ -29,7 +29,7 @@ const (
 	CodeKeyReused = "key_reused"
 	// CodeKeysFull: MaxKeys or MaxKeysBytes is reached, or the user's share; see core.RetryAfter.
 	CodeKeysFull = "keys_full"
-	// CodeNoKeys: the group is below feature level 2. Only leaders of version 0.9 return it.
+	// CodeNoKeys is returned by no node. It is reserved, so that Escape keeps its results.
 	CodeNoKeys = "no_keys"
 )
 

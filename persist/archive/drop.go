@@ -39,8 +39,8 @@ var errNotArchived = errors.New("the last entries, or a backup before them, were
 
 // Finish ends the uploads of a replica that is about to be deleted, and that RunLog and RunMachines
 // no longer get. While isAwaited reports that a drop waits for the replica, it completes the
-// archived log. It logs what may be missing, unless ctx ends. Clients of 0.9 know these lines by
-// their first words, and later ones by their code.
+// archived log. It logs what may be missing, unless ctx ends. Clients know these lines by their
+// code.
 func (s *Scheduler) Finish(ctx context.Context, m Machine, isAwaited func() bool) {
 	limited, cancel := context.WithTimeout(ctx, dropTime)
 	defer cancel()

@@ -88,7 +88,6 @@ var Refusals = map[string]Outcome{
 	"disk-full":       {"disk-full", 507, resourceExhausted, No},
 	"memory-full":     {"memory-full", 507, resourceExhausted, No},
 	"key_forgotten":   {"key_forgotten", 409, failedPrecondition, No},
-	"no_keys":         {"no_keys", 501, unimplemented, No},
 }
 
 // The codes of gRPC in use. They are part of its protocol.

@@ -232,7 +232,7 @@ func (c *Client) openSession(ctx context.Context, t *task) (uint64, error) {
 // failed handles a failure reported by the machine, or an expired session. A command whose session
 // has expired is retried once in another, unless an earlier attempt may have been carried out.
 func (c *Client) failed(t *task, reply Reply, r *wire.Reply) (Reply, bool, error) {
-	failure := r.Failure()
+	failure := &core.Failure{Code: r.Code, Message: r.Message}
 	t.isRejected = r.Code == core.CodeUnauthenticated
 	isUnlogged := reply.Index == 0 &&
 		(r.Code == "bad_arguments" || r.Code == session.CodeKeysFull || r.Code == core.CodeDiskFull ||

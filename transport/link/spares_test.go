@@ -177,7 +177,7 @@ func TestOnlyAnotherNetworkIsTriedAfterAFailedDial(t *testing.T) {
 	}
 }
 
-// The transport http of 0.9 does not answer the hello of tcp.
+// The port of another transport may leave the hello unanswered.
 func TestNextTransportIsTriedAfterSilence(t *testing.T) {
 	silent := func(context.Context, string) (net.Conn, error) {
 		near, _ := net.Pipe()

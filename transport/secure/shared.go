@@ -13,10 +13,6 @@ import (
 // id.
 const SharedName = "any-node.tidelock.invalid"
 
-// SharedFailure begins the text of an error that a missing or wrong shared certificate explains.
-// Nodes report such errors as text, so readers recognize them by this mark, which never changes.
-const SharedFailure = "TLS failed: "
-
 // ErrNotShared is returned for a certificate that lacks SharedName where that is required.
 var ErrNotShared = errors.New("secure: certificate is not the shared one of the nodes")
 

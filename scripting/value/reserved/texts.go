@@ -175,12 +175,10 @@ const (
 // WaitsForMemory reports whether the stored failure of a conversion is StoredLackOfMemory.
 func WaitsForMemory(failure string) bool { return failure == StoredLackOfMemory }
 
-// The warnings and notes of the query Losses are sentences without a code. Clients and nodes of 0.9
-// know some of them by these words, which therefore stay, also the name raft-client. The machine
-// builds its sentences from them.
+// The warnings and notes of the query Losses are sentences without a code. Clients of 0.10 know two
+// of them by these words, which therefore stay, also the name raft-client. The machine builds its
+// sentences from them.
 const (
-	// NoteFirstScript begins the warning that a script replaces that of a machine without rows.
-	NoteFirstScript = "the machine has stored no row"
 	// NoteListTimers ends the warning that timers will be held.
 	NoteListTimers = "raft-client timers list"
 	// NoteListCalls ends the warning that outside calls will be held.

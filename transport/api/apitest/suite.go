@@ -32,8 +32,6 @@ var outcomes = []row{
 		404, 5, api.No, api.Body{Error: "unknown_command"}},
 	{"a query that does not exist is not found", core.RequestQuery, refusal("unknown_query"),
 		404, 5, api.No, api.Body{Error: "unknown_query"}},
-	{"a key needs nodes that know it", core.RequestCommand, refusal("no_keys"), 501, 12, api.No,
-		api.Body{Error: "no_keys"}},
 	{"the number of keys is limited", core.RequestCommand, refusal("keys_full"), 503, 14, api.No,
 		api.Body{Error: "keys_full"}},
 	{"what is too large was not carried out", 0, failure(core.ErrTooLarge), 413, 8, api.No,

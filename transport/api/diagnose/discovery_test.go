@@ -157,7 +157,7 @@ func TestMembersWithDiscovery(t *testing.T) {
 			w[0].discovery().Seen = []core.DiscoveredNode{discovered(4, 0, core.DiscoveryWaiting)}
 		}), "warning waiting", []string{"advertises h:4", "--advertise"}, noFlags},
 		"another authority": {with(func(w []Node) {
-			w[0].discovery().Seen = []core.DiscoveredNode{{Address: "d:9", Error: "TLS failed: no"}}
+			w[0].discovery().Seen = []core.DiscoveredNode{{Address: "d:9", Error: "no", TLSFailed: true}}
 		}), "warning waiting", []string{"d:9", "shared certificate"}, noFlags},
 		"a closed client port": {with(func(w []Node) {
 			groupOf(&w[0]).Members[2].API = w[2].Endpoint

@@ -137,7 +137,6 @@ var stuckCauses = map[string]struct {
 }{
 	core.StuckSingle:     {"there is no other replica to copy", false, ""},
 	core.StuckNoMajority: {"no majority of the replicas answers", false, ""},
-	core.StuckLevel:      {"the feature level is too low", false, ""}, // from a leader of 0.9
 	core.StuckNoNode:     {"each other node is silent, is drained or has a replica", true, ""},
 	core.StuckZone: {"each free node would give its zone a majority", true,
 		"the zone of the silent node, or a new zone"},

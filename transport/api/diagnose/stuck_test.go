@@ -98,7 +98,7 @@ func TestRemovalIsNotAdvisedWithoutANodeForTheReplicas(t *testing.T) {
 	for _, cause := range []string{core.StuckNoNode, core.StuckNoRoom, core.StuckNoLibrary} {
 		wantText(t, stuckFor(cause), "down", "a new host", "!cluster remove")
 	}
-	wantText(t, stuckFor(core.StuckLevel), "down", "cluster remove 4")
+	wantText(t, stuckFor("a_later_cause"), "down", "cluster remove 4")
 }
 
 func TestReplicaOfARemovedNodeMayNeedAnotherNode(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/tidelock-raft/tidelock/core"
-	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
 // foundingVoters is the number of voters from which on a cluster with discovery serves.
@@ -38,7 +37,7 @@ func waitingNodes(v *View) []Finding {
 	}
 	v.describeSurvey(&f)
 	switch {
-	case slices.ContainsFunc(v.seen(), wire.HasFailedTLS):
+	case slices.ContainsFunc(v.seen(), func(s core.DiscoveredNode) bool { return s.TLSFailed }):
 		f.advise(shareCertificate())
 	case v.waitsFor(core.WaitsForData):
 		v.adviseOnNewData(&f)
@@ -100,7 +99,7 @@ func (v *View) onlySeen() []Finding {
 		if s.State == core.DiscoveryWaiting {
 			f.saw("a node without data advertises %s, and does not answer here at %s", s.Addr, s.API)
 			hasWaiting = true
-		} else if wire.HasFailedTLS(s) {
+		} else if s.TLSFailed {
 			f.saw("discovery gets no answer from %s: %s", s.Address, s.Error)
 			hasStranger = true
 		}

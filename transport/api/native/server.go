@@ -179,8 +179,7 @@ func (s *Server) admit(link net.Conn) {
 // origin returns the history and the cluster of the node.
 func (s *Server) origin() wire.Origin {
 	return wire.Origin{
-		History: s.config.History(), Name: s.name, LongTokens: true, Slots: true,
-		MaxToken: core.MaxJWTLength,
+		History: s.config.History(), Name: s.name, Slots: true, MaxToken: core.MaxJWTLength,
 	}
 }
 

@@ -82,8 +82,6 @@
 // value. With OutcomeBusy, index is the time in ms before which the request would be refused again;
 // zero: unknown.
 //
-// The code old_client stands for one kind of conflict; see Reply.Failure.
-//
 // A client may have as many requests in flight as the window allows; replies arrive in any order.
 // Encoders write the shortest form of each number and length; decoders accept every form.
 //

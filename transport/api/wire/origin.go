@@ -17,20 +17,14 @@ const VersionOrigin = 2
 // MaxOriginBytes bounds an encoded Origin.
 const MaxOriginBytes = 4 << 10
 
-// FormerMaxToken is the Origin.MaxToken of a server that states none.
-const FormerMaxToken = 8 << 10
-
 // Origin is the history and the cluster of a server.
 type Origin struct {
 	core.History        // zero: not known yet
 	Name         string `json:"cluster,omitempty"` // the cluster's name
-	// LongTokens means that the server decodes tokens longer than core.MaxCredentialLength. All
-	// servers do, but clients of 0.9 send no such token without it.
-	LongTokens bool `json:"long_tokens,omitempty"`
-	// MaxToken is the size of the longest token that the server decodes. Release 0.9 states none, and
-	// has FormerMaxToken.
+	// MaxToken is the size of the longest token that the server decodes. A server that states none is
+	// older than 0.10.
 	MaxToken int `json:"max_token,omitempty"`
-	// Slots means that the server knows OpRemember, as all do from release 0.9 on.
+	// Slots means that the server knows OpRemember. All do, but clients of 0.10 refuse one without it.
 	Slots bool `json:"slots,omitempty"`
 
 	// In VersionMachine, History is the history of Machine, and Host is the history of the cluster.

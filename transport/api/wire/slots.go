@@ -2,10 +2,9 @@ package wire
 
 import "encoding/binary"
 
-// With a server that has Origin.Slots, each channel and each connection without channels has
-// numbered slots for credentials, so that a client need not repeat a long token. OpRemember puts
-// its Credentials into the slot whose number is its id, and has no reply. Later requests may have
-// that number as their Credentials:
+// Each channel and each connection without channels has numbered slots for credentials, so that a
+// client need not repeat a long token. OpRemember puts its Credentials into the slot whose number
+// is its id, and has no reply. Later requests may have that number as their Credentials:
 //
 //	0   slot   2   big endian; the output of EncodeCredentials is longer
 //

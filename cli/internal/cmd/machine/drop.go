@@ -11,7 +11,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core/directory"
 	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/core/sleep"
-	"github.com/tidelock-raft/tidelock/transport/api/wire"
 	"github.com/tidelock-raft/tidelock/transport/client"
 )
 
@@ -88,7 +87,7 @@ func reportBackups(
 	var hasOthers bool
 	for _, s := range all {
 		for _, p := range s.Logged {
-			isLack := wire.ProblemCode(p) == core.ProblemArchiveIncomplete &&
+			isLack := p.Code == core.ProblemArchiveIncomplete &&
 				p.AgoMS <= time.Since(began).Milliseconds()
 			if isLack && p.Machine == name {
 				quote.Fprintf(w, "warning: node %d: %s\n", s.Node, p.Text)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
-	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
 // waitingDrop is a dropper whose drop never ends.
@@ -42,18 +41,5 @@ func TestWaitingDropNamesTheRemovalOnce(t *testing.T) {
 				t.Errorf("%s: got %v and %q, want %d warnings", name, err, &out, want)
 			}
 		})
-	}
-}
-
-func TestIncompleteArchiveIsKnownByItsCodeOrByTheWordsOfAnOlderNode(t *testing.T) {
-	for p, want := range map[core.LoggedProblem]string{
-		{Text: "other words", Code: "archive_incomplete"}:                     "archive_incomplete",
-		{Text: "the archive of the dropped machine may lack the last writes"}: "archive_incomplete",
-		{Text: "the archive of the dropped machine is fine", Code: "other"}:   "other",
-		{Text: "other words"}: "",
-	} {
-		if got := wire.ProblemCode(p); got != want {
-			t.Errorf("%+v: got %q, want %q", p, got, want)
-		}
 	}
 }

@@ -71,7 +71,7 @@ func (c *change) note(warning string) {
 }
 
 // withMachine completes the command at the end of a warning. The script does not know its machine,
-// and names the program as clients of 0.9 expect.
+// and names the program as clients of 0.10 expect.
 func withMachine(warning string, o connect.Options) string {
 	if !reserved.EndsWithCommand(warning) {
 		return warning

@@ -118,7 +118,7 @@ func (c *watcher) Ended(op *sim.Operation) {
 // isOfNode reports whether a node refuses a call with this code, before the script gets it.
 func isOfNode(code string) bool {
 	return code == scripting.NoScript || reserved.IsNoRoom(code) || slices.Contains([]string{
-		session.CodeDone, session.CodeWindow, session.CodeKeysFull, session.CodeNoKeys,
+		session.CodeDone, session.CodeWindow, session.CodeKeysFull,
 		session.CodeKeyForgotten, access.CodeOutdated, access.CodePending,
 	}, code)
 }

@@ -40,9 +40,7 @@ func TestMachinesGrowWithTheCluster(t *testing.T) {
 		o.says("1", "machine create cache --script kv --replicas 1", "OK")
 		o.says("1", "put order tea --on-machine shop", "OK")
 		o.join(2)
-		if g := o.awaitReplicas("shop", 1); !g.Grows {
-			t.Errorf("a leader of 0.9 would not let %s grow", directory.Encode(g))
-		}
+		o.awaitReplicas("shop", 1)
 		o.join(3)
 		for name, want := range map[string]int{"shop": 3, "tenant": 3, "cache": 1} {
 			o.awaitReplicas(name, want)

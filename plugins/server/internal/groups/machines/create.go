@@ -227,7 +227,7 @@ func setWanted(g *directory.Group, a *asked, d *directory.Directory) {
 		wanted, isLater = placement.DefaultReplicas(directory.MaxReplicas), true
 	}
 	if wanted > len(g.Replicas) {
-		g.Wanted, g.WantedLater, g.Grows = wanted, isLater, true
+		g.Wanted, g.WantedLater = wanted, isLater
 	}
 }
 

@@ -104,7 +104,7 @@ func (r *Reconciler) giveUp(t task, g *directory.Group, reason string) {
 	next.Seed.Install, next.Seed.MaxSize = g.Seed.Install, g.Seed.MaxSize
 	next.Seed.Services = g.Seed.Services
 	if !placement.LacksOne(next) {
-		next.Wanted, next.WantedLater, next.Grows = g.Wanted, g.WantedLater, g.Grows
+		next.Wanted, next.WantedLater = g.Wanted, g.WantedLater
 	}
 	r.change(t, directory.Change{Op: directory.OpCreate, Group: g.ID, New: next})
 }

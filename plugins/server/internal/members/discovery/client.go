@@ -137,8 +137,8 @@ func (r refusal) Unwrap() error { return r.cause }
 // tlsError is an error that a missing or wrong shared certificate explains.
 type tlsError struct{ error }
 
-// Error begins with the words that tidelock 0.9 matches.
-func (e tlsError) Error() string { return secure.SharedFailure + e.error.Error() }
+// Error implements error.
+func (e tlsError) Error() string { return "TLS failed: " + e.error.Error() }
 func (e tlsError) Unwrap() error { return e.error }
 
 // post sends a request, and decodes the answer.
@@ -174,7 +174,7 @@ func (c *client) post(ctx context.Context, address, path string, body, answer an
 		return fmt.Errorf("the answer is longer than %d bytes; is this the discovery port of a node?",
 			maxBodyBytes)
 	case response.StatusCode == http.StatusConflict:
-		return refusal{clip(string(data)), causeOf(response.Header.Get(headerRefusal), data)}
+		return refusal{clip(string(data)), refusalCodes[response.Header.Get(headerRefusal)]}
 	case c.TLS == nil && asksForTLS(data):
 		return tlsError{errors.New("the port requires the shared certificate of the nodes")}
 	case response.StatusCode != http.StatusOK || json.Unmarshal(data, answer) != nil:

@@ -14,7 +14,6 @@ import (
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/sleep"
 	"github.com/tidelock-raft/tidelock/plugins/server/internal/members/roster"
-	"github.com/tidelock-raft/tidelock/transport/api/wire"
 )
 
 // patience is how long Init waits for nodes that are just starting, before it refuses.
@@ -32,8 +31,7 @@ func limitAfter(err error, limit time.Duration) time.Duration {
 	return limit
 }
 
-// Errors of Init. The texts of the returned errors say more, after these words, which init of 0.9
-// matches.
+// Errors of Init. The texts of the returned errors say more.
 var (
 	// ErrHasData is returned if a node has or had an id. Nothing was changed.
 	ErrHasData = errors.New("a cluster exists already")
@@ -234,7 +232,7 @@ func silence(asker string, failure core.DiscoveredNode) error {
 		return fmt.Errorf("%w: %s does not answer%s (%s); %w", ErrNotReady, failure.Address, asker,
 			failure.Error, errSlowLookup)
 	}
-	if wire.HasFailedTLS(failure) {
+	if failure.TLSFailed {
 		return fmt.Errorf("%w: %s does not answer%s (%s). Give all nodes, and this command, the same "+
 			"shared certificate and CA", ErrNotReady, failure.Address, asker, failure.Error)
 	}

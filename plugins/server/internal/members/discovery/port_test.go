@@ -84,7 +84,7 @@ func TestPortAdmitsOnlyTheSharedCertificateOfItsAuthority(t *testing.T) {
 	plain := newClient(Network{Timeout: time.Minute})
 	isMarked := func(err error) bool {
 		_, isTLS := errors.AsType[tlsError](err)
-		return isTLS && strings.HasPrefix(err.Error(), secure.SharedFailure)
+		return isTLS
 	}
 	if d, err := plain.describe(t.Context(), address, describeRequest{}); !isMarked(err) {
 		t.Errorf("without TLS: got %+v, %v", d, err)
@@ -296,8 +296,7 @@ func TestRedirectFollowsTheNodeAndNotItsAddress(t *testing.T) {
 func TestRefusalIsKnownByItsCode(t *testing.T) {
 	for sent, want := range map[error]error{
 		fmt.Errorf("no: %w", ErrHasData): ErrHasData, fmt.Errorf("no: %w", ErrNotReady): ErrNotReady,
-		errors.New("no"): nil,
-		errors.New(ErrHasData.Error() + ": at a"): ErrHasData, // as 0.9 sends it
+		errors.New(ErrHasData.Error()): nil,
 	} {
 		refuse := func(context.Context, string, foundRequest) (int, error) { return 0, sent }
 		server := httptest.NewServer(handler(new(port), refuse))

@@ -8,18 +8,7 @@ import (
 	"net"
 )
 
-// This file reads what nodes of 0.9, net/http and crypto/tls report only as text.
-
-// causeOf returns the one of refusalCodes that a refusal stands for, or nil. Nodes of 0.9 send no
-// code.
-func causeOf(code string, text []byte) error {
-	for name, cause := range refusalCodes {
-		if code == name || code == "" && bytes.HasPrefix(text, []byte(cause.Error())) {
-			return cause
-		}
-	}
-	return nil
-}
+// This file reads what net/http and crypto/tls report only as text.
 
 // asksForTLS reports whether a body is the answer of net/http to plain HTTP on a port with TLS.
 func asksForTLS(body []byte) bool { return bytes.Contains(body, []byte("HTTPS server")) }

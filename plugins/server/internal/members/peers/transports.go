@@ -143,8 +143,7 @@ var errOfOther = errors.New("peers: the address belongs to another transport")
 
 // partVerifier is the verifier of one of several transports. It probes only the addresses of that
 // transport. The port of another may leave the handshake unanswered, and the peer would wait for
-// longer than an election timeout. And in 0.9 each transport of a node has its own incarnation, so
-// the node would seem to run twice.
+// longer than an election timeout.
 type partVerifier struct {
 	core.PeerVerifier
 	name    string
