@@ -13,7 +13,7 @@ import (
 // maxAudit is the maximum size of AuditName, in bytes.
 const maxAudit = 64 << 10
 
-// Audit describes a recovery without a quorum. It is the data of an empty entry before the new
+// Audit describes an offline recovery. It is the data of an empty entry before the new
 // members in the log, and a file in the data directory, which the node logs whenever it starts.
 type Audit struct {
 	Recovered bool          `json:"recovered"`
@@ -24,7 +24,7 @@ type Audit struct {
 	Before    string        `json:"before"`
 	After     string        `json:"after"`
 
-	Confirm string `json:"confirm,omitempty"` // the code of the plan, if it was made with --all
+	Confirm string `json:"confirm,omitempty"` // of the plan; earlier versions may lack it
 
 	core.History // the history that begins with this entry
 }

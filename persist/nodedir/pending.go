@@ -10,14 +10,14 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// PendingName is the file that has the plan of tidelock recover --all while that is carried out.
+// PendingName is the file that has the plan of tidelock recover while that is carried out.
 const PendingName = "recovering.json"
 
 // maxPendingFile is the maximum size of PendingName, in bytes.
 const maxPendingFile = 256 << 20
 
 // ErrPending is returned by CheckNotPending.
-var ErrPending = errors.New("tidelock recover --all has not finished")
+var ErrPending = errors.New("tidelock recover has not finished")
 
 // Pending is the content of PendingName.
 type Pending struct {

@@ -189,7 +189,7 @@ func (r Runs) Compare(store core.Store, state core.State) (found string, err err
 func (r Runs) Missing(dir string, owner Identity, found string, empty bool) error {
 	next := "bring the whole directory back, or, if it is lost: tidelock rejoin " + quote.Path(dir)
 	if len(r.Heard) == 0 {
-		next = OnlyVoter(dir, owner.Node, empty)
+		next = OnlyVoter(dir, empty)
 	}
 	lost := core.Position{Term: r.Reach.Term, Index: r.Reach.Index}
 	return Corrupt(fmt.Errorf("%s: %s, but %v was acknowledged: %s", filepath.Join(dir, owner.Store),
@@ -198,10 +198,10 @@ func (r Runs) Missing(dir string, owner Identity, found string, empty bool) erro
 
 // OnlyVoter returns the advice for the only voter of a group whose data directory is damaged, as no
 // other node has the data. empty says whether the whole log is lost.
-func OnlyVoter(dir string, node core.NodeID, empty bool) string {
+func OnlyVoter(dir string, empty bool) string {
 	if empty {
 		return "bring the whole directory back, or start over from a backup: tidelock restore"
 	}
 	return fmt.Sprintf("bring the whole directory back, or continue with what is left: tidelock "+
-		"recover %s --survivors %d --plan", quote.Path(dir), node)
+		"recover %s --plan", quote.Path(dir))
 }

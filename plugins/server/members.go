@@ -46,7 +46,7 @@ func checkMembers(c Config, store core.Store, hadPeers bool) error {
 	}
 	return mismatch("Peers", "%s: the data belong to a cluster of %s; the flags name %s. Omit %s "+
 		"to use the stored membership, as when only this node has moved. If the hosts have new "+
-		"addresses, or this is a copy, stop all nodes, and run: tidelock recover --all DIR… "+
+		"addresses, or this is a copy, stop all nodes, and run: tidelock recover DIR… "+
 		"--addresses %s --plan", c.Dir, listed(held), listed(named), Field("Peers"),
 		strings.ReplaceAll(listed(named), " ", ""))
 }
@@ -71,7 +71,7 @@ func warnIfMoved(c Config, store core.Store, state core.State) error {
 	list := moved(held, named)
 	if len(list) == len(named.Members) {
 		c.Log.Warn("the node uses the addresses in its log, not those of its flags. If the hosts have "+
-			"new addresses, or this is a copy, stop all nodes, and run tidelock recover --all",
+			"new addresses, or this is a copy, stop all nodes, and run tidelock recover",
 			"log", listed(held), "flags", listed(named))
 		return nil
 	}
@@ -108,7 +108,8 @@ func checkJoined(c Config, store core.Store, state core.State) error {
 // membersChanged reports whether the members may have changed: the first entries are compacted, or
 // the log has another membership. The ids of disks do not count.
 func membersChanged(store core.Store, state core.State) (bool, error) {
-	if state.Snapshot.Index > 0 {
+	isRecovered := len(state.Snapshot.Membership.With(core.Joining)) > 0 // and its log set aside
+	if state.Snapshot.Index > 0 || isRecovered {
 		return true, nil
 	}
 	for e, err := range nodedir.Entries(store, state.Start.Index+1, state.Last.Index+1) {

@@ -103,11 +103,11 @@ func TestBothHalvesOfAJointMembershipCount(t *testing.T) {
 			"down", "[4]"},
 		"a majority of those that were": {[]core.NodeID{2, 3}, "1,2,3 (no answer from 2,3) to 1,2,4 " +
 			"(no answer from 2): nothing can be committed", -1, "no_quorum",
-			"only 1 of 3 old voters is reachable, and a write needs 2 [2 3] --survivors 1,4"},
+			"only 1 of 3 old voters is reachable, and a write needs 2 [2 3] --describe"},
 		"both majorities": {[]core.NodeID{2, 3, 4}, "1,2,3 (no answer from 2,3) to 1,2,4 " +
 			"(no answer from 2,4): nothing can be committed", -1, "no_quorum",
 			"only 1 of 3 new voters is reachable, and a write needs 2; only 1 of 3 old voters is " +
-				"reachable, and a write needs 2 [2 3 4] --survivors 1"},
+				"reachable, and a write needs 2 [2 3 4] --plan"},
 	} {
 		w := joint(healthyNodes())
 		for _, id := range c.silent {
@@ -162,7 +162,7 @@ var problems = []struct {
 	next     string
 }{
 	{func(w []Node) { silent(w, 2) }, "down", "[2]", Error, "cluster why --data DIR"},
-	{func(w []Node) { silent(w, 1); silent(w, 2) }, "no_quorum", "[1 2]", Error, "--survivors 3 " +
+	{func(w []Node) { silent(w, 1); silent(w, 2) }, "no_quorum", "[1 2]", Error, "DIR " +
 		"--plan"},
 	{func(w []Node) { silent(w, 1); silent(w, 2); silent(w, 3) }, "nobody_answers", "[1 2 " +
 		"3]", Error,
@@ -247,7 +247,7 @@ var problems = []struct {
 	{func(w []Node) { groupOf(&w[0]).Members[1].Differs = true }, "other_entries", "[2]", Error,
 		"move its data directory away"},
 	{func(w []Node) { groupOf(&w[0]).Members[1].Differs = true; silent(w, 3) }, "other_entries", "[2]",
-		Error, "tidelock recover DIR --survivors 1 --plan"},
+		Error, "tidelock recover DIR --plan"},
 	{func(w []Node) { groupOf(&w[2]).Digest = 78 }, "diverged", "[2 3]", Error, "cluster resync 3"},
 	{func(w []Node) { groupOf(&w[2]).AppliedIndex, groupOf(&w[0]).CommitIndex = 50, 5000 }, "lagging",
 		"[1]", Error, "cluster resync 1 --plan"},
@@ -325,7 +325,7 @@ func TestEachRemedyForOtherEntriesNamesItsLoss(t *testing.T) {
 	nodes := healthyNodes()
 	groupOf(&nodes[0]).Members[1].Differs = true
 	found, advice := adviceOn(NewView(nodes), "other_entries")
-	if len(found) != 1 || len(found[0].Remedies) != 2 || !strings.Contains(advice, "--survivors 2") {
+	if len(found) != 1 || len(found[0].Remedies) != 2 || !strings.Contains(advice, "DIR --plan") {
 		t.Fatalf("got %+v, want a remedy for each side", found)
 	}
 	for _, r := range found[0].Remedies {

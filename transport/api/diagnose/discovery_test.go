@@ -99,7 +99,7 @@ func TestWaitingNodes(t *testing.T) {
 				leaderless(w)
 				return w
 			}, "error waiting, error no_quorum",
-			[]string{"mount", "join by themselves", "mount", "recover /data/node3 --survivors 3 --plan"},
+			[]string{"mount", "join by themselves", "mount", "recover /data/node3 --plan"},
 			append(noFlags, "--all"),
 		},
 	} {

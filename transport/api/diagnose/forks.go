@@ -111,7 +111,7 @@ func (a adviser) adviseToKeepOneSide(r *Replica) {
 	recoverFrom := func(id core.NodeID) {
 		f.adviseLoss(keeping(id), Loss{Nodes: v.membersBut(id)},
 			do(actStop, "stop all nodes, and keep their data directories"),
-			run("tidelock recover DIR --survivors %d --plan", id).as(actPlan).at(id))
+			run("tidelock recover DIR --plan").as(actPlan).at(id))
 	}
 	switch leader := v.Leader.ID; {
 	case v.spare(v.Answers) >= 0:

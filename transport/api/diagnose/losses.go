@@ -7,7 +7,6 @@ import (
 
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
-	"github.com/tidelock-raft/tidelock/core/quote"
 )
 
 // adviser plans the remedies of one finding that depend on the state of the cluster. It only reads
@@ -51,8 +50,14 @@ func (a adviser) adviseToRecover() {
 			"backup can", machineNames(gone))
 		steps = slices.Insert(steps, 0, v.checkBackup())
 	}
+	loses := Loss{[]string{core.DefaultMachine}, union(lost, rivals...)}
+	for _, m := range v.machines {
+		if slices.ContainsFunc(loses.Nodes, func(id core.NodeID) bool { return isHolder(m.group, id) }) {
+			loses.Machines = append(loses.Machines, m.group.Name)
+		}
+	}
 	f.Advise(Remedy{
-		If: disksLost(lost...), Loses: &Loss{[]string{core.DefaultMachine}, union(lost, rivals...)},
+		If: disksLost(lost...), Loses: &loses,
 		LosesAll: gone, Steps: append(steps, planRecovery(ids(survivors))...),
 	})
 }
@@ -103,18 +108,16 @@ func rivalLogs(survivors []*Replica, uncounted []core.NodeID) []core.NodeID {
 	return logs
 }
 
-// planRecovery returns the steps that plan a recovery, which needs the log of each survivor.
+// planRecovery returns the steps that plan a recovery, which needs the logs of each survivor.
 func planRecovery(survivors []core.NodeID) []Step {
-	list := strings.Join(quote.Each(survivors), ",")
-	plan := run("tidelock recover DIR --survivors %s --plan", list).as(actPlan).at(survivors...)
 	if len(survivors) == 1 {
-		return []Step{plan}
+		return []Step{run("tidelock recover DIR --plan").as(actPlan).at(survivors...)}
 	}
 	return []Step{
-		look("tidelock recover DIR --survivors ID --plan").at(survivors...).
-			saying("note the --held value that this prints for each node, but confirm nothing yet"),
-		plan.saying("preferably a node whose vote does not count, run this with the other nodes' " +
-			"values as --held ID=TERM.INDEX,ID=TERM.INDEX; it prints how to carry the plan out"),
+		look("tidelock recover DIR --describe").at(survivors...).
+			saying("save the output of this in a file, and copy these files to each of the hosts"),
+		run("tidelock recover DIR FILES --plan").as(actPlan).at(survivors...).
+			saying("run this with all these files; it prints how to carry the plan out"),
 	}
 }
 

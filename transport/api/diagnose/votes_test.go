@@ -66,12 +66,10 @@ func TestVotersWhoseDiskHasNoPlaceDoNotCount(t *testing.T) {
 				"if the data of nodes 1 and 3 is lost for good (this gives up the writes to machine " +
 					"default that only nodes 1, 2 and 3 have):", "  stop nodes 2 and 3",
 				"  then copy the data directories of nodes 2 and 3: " + onlyNewestLog,
-				"  then on the host of nodes 2 and 3, note the --held value that this prints for each " +
-					"node, but confirm nothing yet: tidelock recover DIR --survivors ID --plan",
-				"  then on the host of one of nodes 2 and 3, preferably a node whose vote does not count, " +
-					"run this with the other nodes' values as --held ID=TERM.INDEX,ID=TERM.INDEX; it " +
-					"prints how to carry the plan out: " +
-					"tidelock recover DIR --survivors 2,3 --plan"},
+				"  then on the host of nodes 2 and 3, save the output of this in a file, and copy these " +
+					"files to each of the hosts: tidelock recover DIR --describe",
+				"  then on the host of one of nodes 2 and 3, run this with all these files; it prints how " +
+					"to carry the plan out: tidelock recover DIR FILES --plan"},
 		},
 		"one is being filled": {
 			func(w []Node) { m := &groupOf(&w[0]).Members[2]; m.Disk, m.Place = 9, core.PlaceTaken },

@@ -91,10 +91,10 @@ func TestStoreGetsItsOptionsAsInANode(t *testing.T) {
 
 	writers := map[string]string{
 		"migrate-store --from safe:DIR --to bbolt:DIR --check": "OK groups",
-		"recover DIR --survivors 1 --plan":                     "are a majority",
-		"recover --all DIR --copy staging --plan":              "--confirm",
-		"recover --all DIR --describe":                         `"mark"`,
-		"rejoin DIR":                                           "is the only voter",
+		"recover DIR --plan":                "are a majority",
+		"recover DIR --copy staging --plan": "--confirm",
+		"recover DIR --describe":            `"mark"`,
+		"rejoin DIR":                        "is the only voter",
 	}
 	for line, text := range writers {
 		want(t, dir, line, "wrong key")
@@ -156,7 +156,7 @@ func TestOnlyOneDirectoryOfAMovedNodeIsInUse(t *testing.T) {
 	wantMoved(t, dir, other)
 	for _, line := range []string{
 		there, "migrate-store --from wal:DIR --to wal:" + t.TempDir(), moveIn, "rejoin DIR",
-		"recover DIR --survivors 1 --plan", "recover --all DIR --copy staging --plan",
+		"recover DIR --plan", "recover DIR --copy staging --plan",
 	} {
 		want(t, dir, line, back)
 	}

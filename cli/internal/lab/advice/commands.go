@@ -28,6 +28,8 @@ func paste(o *operator, step diagnose.Step) (line []string) {
 				line = append(line, h.Dir())
 			}
 			continue
+		case word == "FILES": // all directories are on this host, so none needs a description
+			continue
 		case word == "FILE":
 			word = o.tally.backupOf(step.Command[i-1])
 		case word == "SIZE":
@@ -126,10 +128,10 @@ func plan(o *operator, step diagnose.Step) error {
 	var plan struct {
 		Confirm string
 		Lost    []core.NodeID
-		Start   core.NodeID
+		Nodes   []json.RawMessage // only of a recovery from data directories
 	}
 	o.Check(json.Unmarshal([]byte(text), &plan))
-	if o.fork != nil && plan.Start != 0 {
+	if o.fork != nil && plan.Nodes != nil {
 		for _, id := range plan.Lost {
 			o.fork.setAside(o.host(id))
 		}
@@ -139,7 +141,7 @@ func plan(o *operator, step diagnose.Step) error {
 	line = append(slices.DeleteFunc(line, func(word string) bool { return word == "--plan" }),
 		"--confirm", plan.Confirm, "--destroyed",
 		strings.ReplaceAll(strings.Trim(fmt.Sprint(plan.Lost), "[]"), " ", ","))
-	if _, err := o.console.run(line); err != nil || plan.Start == 0 {
+	if _, err := o.console.run(line); err != nil || plan.Nodes == nil {
 		return err
 	}
 	for _, id := range plan.Lost {
@@ -148,9 +150,6 @@ func plan(o *operator, step diagnose.Step) error {
 	for _, h := range o.about(step) {
 		h.spare, h.mend = nil, nil // it has the old history
 		h.isLearner = false
-		if h.ID != plan.Start {
-			h.Peers, h.Join = []core.NodeID{plan.Start}, true
-		}
 		o.launch(h)
 	}
 	o.Pass(time.Second)
@@ -158,7 +157,7 @@ func plan(o *operator, step diagnose.Step) error {
 }
 
 // advisedCommand matches the command at the end of the error of a node.
-var advisedCommand = regexp.MustCompile(`tidelock (rejoin \S+|recover \S+ --survivors \d+ --plan)$`)
+var advisedCommand = regexp.MustCompile(`tidelock (rejoin \S+|recover [^\s…]+ --plan)$`)
 
 // followError does what the error says with which a node has exited. A person reads that text.
 func followError(o *operator, step diagnose.Step) (err error) {

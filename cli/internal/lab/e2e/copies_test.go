@@ -26,10 +26,10 @@ func (c *Cluster) awaitAnswer(t *testing.T, n *Node, query string, want int) {
 	})
 }
 
-// recoverAll plans tidelock recover --all, and carries it out.
-func recoverAll(t *testing.T, words ...string) {
+// recoverFrom plans a recovery, and carries it out.
+func recoverFrom(t *testing.T, words ...string) {
 	t.Helper()
-	words = append([]string{"recover", "--all"}, words...)
+	words = append([]string{"recover"}, words...)
 	p := programs.Start(t, t.TempDir(), "tidelock", append(words, "--plan", "--output", "json")...)
 	var plan struct{ Confirm string }
 	if code := p.Wait(t); code != exit.OK || json.Unmarshal([]byte(p.Output()), &plan) != nil {
@@ -69,9 +69,9 @@ func TestSnapshotsOfDifferentTimesBecomeACluster(t *testing.T) {
 		words = append(words, to.Dir)
 	}
 	words[3] = words[3][1:]
-	check(t, programs.Start(t, t.TempDir(), "tidelock", append([]string{"recover", "--all", "--plan"},
+	check(t, programs.Start(t, t.TempDir(), "tidelock", append([]string{"recover", "--plan"},
 		words[4:]...)...), exit.Failed, "--copy NAME")
-	recoverAll(t, words...)
+	recoverFrom(t, words...)
 	for _, n := range staging.Nodes() {
 		n.args = slices.Concat(n.flags(), flags, []string{"--cluster", "staging"})
 		n.Restart(t)
@@ -104,7 +104,7 @@ func TestPlanNamesAMachineWithoutALog(t *testing.T) {
 		missing := 0
 		for _, n := range c.Nodes() {
 			n.Stop(t)
-			p := programs.Start(t, t.TempDir(), "tidelock", "recover", "--all", n.Dir, "--copy", "staging",
+			p := programs.Start(t, t.TempDir(), "tidelock", "recover", n.Dir, "--copy", "staging",
 				"--plan")
 			check(t, p, exit.OK, "machine  default continues")
 			missing += strings.Count(p.Output(), "missing  machine lone has no log")

@@ -131,7 +131,7 @@ func TestOnlyTheLiveHistorySendsAndNothingShowsSecrets(t *testing.T) {
 		"data directories": contents(t, c.Node(1).Dir) + contents(t, c.Node(2).Dir),
 	})
 
-	recovering := []string{"recover", c.Node(1).Dir, "--survivors", "1", "--destroyed", "2",
+	recovering := []string{"recover", c.Node(1).Dir, "--destroyed", "2",
 		"--endpoints", c.Endpoints()}
 	var plan struct{ Confirm string }
 	o := c.tool(t, append(recovering, "--plan", "--output", "json")...)

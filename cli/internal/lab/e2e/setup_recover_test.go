@@ -145,11 +145,11 @@ func copiesJob(s *site) {
 		h.stop()
 	}
 	for _, h := range s.hosts {
-		h.run("tidelock recover --all %s --describe >/mnt/node%d.json", h.data(), h.id).ok()
+		h.run("tidelock recover %s --describe >/mnt/node%d.json", h.data(), h.id).ok()
 	}
-	code := s.entrance.run("tidelock recover --all /mnt/node*.json --plan").find(`--confirm (\w+)`)
+	code := s.entrance.run("tidelock recover /mnt/node*.json --plan").find(`--confirm (\w+)`)
 	for _, h := range s.hosts {
-		h.run("tidelock recover --all %s /mnt/node*.json --confirm %s", h.data(), code).is(`OK recovered`)
+		h.run("tidelock recover %s /mnt/node*.json --confirm %s", h.data(), code).is(`OK recovered`)
 		h.start()
 	}
 	s.awaitReadiness()
@@ -157,8 +157,7 @@ func copiesJob(s *site) {
 	s.startWriting()
 }
 
-// lostMajorityJob destroys two of three voters, recovers the other nodes, and adds empty ones. A
-// majority of shop survives.
+// lostMajorityJob destroys two of three voters, recovers the other nodes, and adds empty ones.
 func lostMajorityJob(s *site) {
 	s.stopWriting()
 	s.awaitReplica(s.voter)
@@ -168,13 +167,16 @@ func lostMajorityJob(s *site) {
 	s.voter.awaitFinding("no_quorum")
 	s.voter.stop()
 	s.spare.stop()
-	survivors := fmt.Sprintf("--survivors %d,%d", s.voter.id, s.spare.id)
-	held := s.spare.run("tidelock recover %s --survivors %d --plan", s.spare.data(), s.spare.id).
-		find(`--held \d+=[\d.]*\d`)
-	recovery := fmt.Sprintf("tidelock recover %s %s %s", s.voter.data(), survivors, held)
-	confirmation := s.voter.run("%s --plan", recovery).find(`--destroyed \S+ --confirm \w+`)
-	other := s.voter.run("%s %s", recovery, confirmation).find(`tidelock recover DIR .*`)
-	s.spare.run("%s", strings.Replace(other, "DIR", s.spare.data(), 1)).is(`OK recovered`)
+	survivors := []*computer{s.voter, s.spare}
+	for _, h := range survivors {
+		h.run("tidelock recover %s --describe >/mnt/survivor%d.json", h.data(), h.id).ok()
+	}
+	const recovery = "tidelock recover %s /mnt/survivor*.json %s"
+	confirmation := s.voter.run(recovery, s.voter.data(), "--plan").
+		find(`--destroyed \S+ --confirm \w+`)
+	for _, h := range survivors {
+		h.run(recovery, h.data(), confirmation).is(`OK recovered`)
+	}
 	for _, h := range s.hosts {
 		h.start()
 	}

@@ -23,7 +23,7 @@ func machineRestoreJob(s *site) {
 	h.restoreFourthOrder()
 }
 
-// recoveredURLJob reads the URL after tidelock recover --all has given each machine a new history.
+// recoveredURLJob reads the URL after tidelock recover has given each machine a new history.
 func recoveredURLJob(s *site) {
 	h := s.entrance
 	h.placeOrders()

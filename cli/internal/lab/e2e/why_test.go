@@ -57,7 +57,7 @@ func TestTwoOfThreeLostForGood(t *testing.T) {
 		return o.Code == exit.OK && strings.HasPrefix(o.Out, "3 voters, tolerates 1 failure\n")
 	})
 	dir := c.Node(1).Dir
-	recovering := []string{"recover", dir, "--survivors", "1", "--endpoints", c.Endpoints()}
+	recovering := []string{"recover", dir, "--endpoints", c.Endpoints()}
 	c.tool(t, append(recovering, "--plan")...).Want(t, exit.Failed, `{"error":"leader_known"`)
 
 	for _, id := range []int{1, 2} {
@@ -76,8 +76,8 @@ func TestTwoOfThreeLostForGood(t *testing.T) {
 
 	before := fingerprint(t, dir)
 	o := c.tool(t, append(recovering, "--plan", "--output", "json")...)
-	o.Want(t, exit.OK, `"after":"voters=1 retired=2,3"`)
-	var plan struct{ Confirm, Loss string }
+	o.Want(t, exit.OK, `"lost":[2,3]`)
+	var plan struct{ Confirm string }
 	if err := json.Unmarshal([]byte(o.Out), &plan); err != nil || plan.Confirm == "" {
 		t.Fatal(err, o.Out)
 	}
@@ -86,12 +86,12 @@ func TestTwoOfThreeLostForGood(t *testing.T) {
 	}
 	c.tool(t, append(recovering, "--confirm", "00000000")...).Want(t, exit.Usage, "current plan")
 	confirmed := append(recovering, "--confirm", plan.Confirm)
-	c.tool(t, confirmed...).Want(t, exit.Usage, "add it to --destroyed")
+	c.tool(t, confirmed...).Want(t, exit.Usage, "use --destroyed 2,3")
 	o = c.tool(t, append(confirmed, "--destroyed", "2,3")...)
 	o.Want(t, exit.OK, "OK recovered")
-	o.Want(t, exit.OK, plan.Loss)
+	o.Want(t, exit.OK, "writes that only they have are missing")
 	t.Logf("%s", o.Out)
-	c.tool(t, append(recovering, "--plan")...).Want(t, exit.Usage, "recovery is not necessary")
+	c.tool(t, append(recovering, "--plan")...).Want(t, exit.OK, "recovery is not necessary")
 
 	c.Node(1).Restart(t)
 	c.Node(1).WaitFor(t, "this node was recovered after a majority was lost")
@@ -135,10 +135,9 @@ func TestThreeOfFiveLostForGood(t *testing.T) {
 			}
 		}
 	}
-	words := []string{"recover", c.Node(behind).Dir, c.Node(ahead).Dir, "--survivors",
-		fmt.Sprintf("%d,%d", behind, ahead), "--endpoints", c.Endpoints()}
+	words := []string{"recover", c.Node(behind).Dir, c.Node(ahead).Dir, "--endpoints", c.Endpoints()}
 	o := c.tool(t, append(words, "--plan", "--output", "json")...)
-	o.Want(t, exit.OK, fmt.Sprintf(`"start":%d,`, ahead))
+	o.Want(t, exit.OK, fmt.Sprintf(`"kept":[%d],"aside":[%d]}`, ahead, behind))
 	var plan struct {
 		Confirm string
 		Lost    []core.NodeID
@@ -148,10 +147,9 @@ func TestThreeOfFiveLostForGood(t *testing.T) {
 	}
 	lost := strings.Trim(strings.ReplaceAll(fmt.Sprint(plan.Lost), " ", ","), "[]")
 	o = c.tool(t, append(words, "--confirm", plan.Confirm, "--destroyed", lost)...)
-	o.Want(t, exit.OK, fmt.Sprintf("--join %d=%s", ahead, c.Node(ahead).Addr))
+	o.Want(t, exit.OK, "OK recovered")
 	c.Node(ahead).Restart(t)
-	c.Node(behind).Restart(t, "--peers", "", "--peer-apis", "",
-		"--join", fmt.Sprintf("%d=%s", ahead, c.Node(ahead).Addr))
+	c.Node(behind).Restart(t)
 	c.Await(t, behind, "voter")
 	c.Settled(t, 2)
 	c.Client(t, "get", "x").Want(t, exit.OK, "2\n")

@@ -141,13 +141,11 @@ func TestPlansOfStoppedNodesNameTheArchive(t *testing.T) {
 		f.Pass(3 * time.Second)
 		f.Host(1).Stop()
 		f.Host(3).Stop()
-		away := "cluster recover " + f.Host(2).Dir()
-		for _, line := range []string{away + " --survivors 2 --plan", away + " --all --plan"} {
-			o.says("2", line, "the archive reaches further")
-			o.says("2", line, " --plan\nfirst   then stop all nodes\n")
-			o.says("2", line, "tidelock restore file://"+dir+"\n")
-		}
-		current := "cluster recover " + f.Host(3).Dir() + " --survivors 3 --plan"
+		line := "cluster recover " + f.Host(2).Dir() + " --plan"
+		o.says("2", line, "the archive reaches further")
+		o.says("2", line, " --plan\nfirst   then stop all nodes\n")
+		o.says("2", line, "tidelock restore file://"+dir+"\n")
+		current := "cluster recover " + f.Host(3).Dir() + " --plan"
 		o.says("3", current, dir+", the archive has no later writes")
 		f.Check(os.Rename(dir, dir+".away"))
 		o.says("3", current, "the archive may reach further")
@@ -164,7 +162,7 @@ func TestPlanDoubtsTheBackupBeneathAMountPoint(t *testing.T) {
 		for id := core.NodeID(1); id <= 3; id++ {
 			f.Host(id).Stop()
 		}
-		operator{f.Cluster}.says("2", "cluster recover "+f.Host(2).Dir()+" --survivors 2 --plan",
+		operator{f.Cluster}.says("2", "cluster recover "+f.Host(2).Dir()+" --plan",
 			"the archive may reach further than")
 	})
 }

@@ -270,11 +270,9 @@ func TestURLGivesNoAlarmAfterARecovery(t *testing.T) {
 		for _, id := range h.Running() {
 			h.Host(id).Kill()
 		}
-		start := h.recoverCluster(survivors...).Start
+		h.recoverCluster(survivors...)
+		start := survivors[0]
 		for _, id := range survivors {
-			if id != start {
-				h.Host(id).Peers, h.Host(id).Join = survivors, true
-			}
 			h.Host(id).Start()
 		}
 		h.Pass(20 * time.Second)

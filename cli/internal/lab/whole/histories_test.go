@@ -350,7 +350,7 @@ func TestBothOfTwoRestoresReportTheOther(t *testing.T) {
 	}
 }
 
-// TestOldMajorityReturnsAfterARecovery: the machine shop has one history on both sides.
+// TestOldMajorityReturnsAfterARecovery has the machine shop on both sides.
 func TestOldMajorityReturnsAfterARecovery(t *testing.T) {
 	withEstate(t, func(e *estate, hosts []*Host) {
 		must(e.operate(hosts, "machine", "create", "shop", "--script", "kv"))
@@ -360,13 +360,12 @@ func TestOldMajorityReturnsAfterARecovery(t *testing.T) {
 		old, survivor, id := hosts[:2], hosts[2], hosts[2].Status().Node
 		kill(hosts...)
 		r := datadir.RecoverRequest{
-			Dirs:      []string{filepath.Join(survivor.Path(), fmt.Sprint("node", id))},
-			Survivors: []core.NodeID{id},
+			Paths: []string{filepath.Join(survivor.Path(), fmt.Sprint("node", id))},
 		}
 		r.Confirm = must(datadir.Recover(r)).Confirm
 		must(datadir.Recover(r))
 		e.run(survivor)
-		_, _ = earlier.Do(e.t.Context(), put) // it meets the survivor, where shop has no majority
+		_, _ = earlier.Do(e.t.Context(), put) // it meets the survivor
 		e.StartGateway(old[0].ID, old[1].ID, survivor.ID)
 		e.Pass(noticeTime)
 		e.run(old...)
@@ -378,7 +377,13 @@ func TestOldMajorityReturnsAfterARecovery(t *testing.T) {
 			e.wantReport(at, "error other_history", "recovered without this node",
 				"stop it permanently")
 		}
-		for i, c := range []*client.Client{earlier, must(e.connect().On("shop")), e.connect()} {
+		put.Data = must(scripting.EncodeCall("put", "late", 1))
+		must(earlier.Do(e.t.Context(), put)) // it stays with the survivor
+		shop := must(survivor.Machine(e.t.Context(), "shop"))
+		if must(shop.Query(e.t.Context(), "get", "late")) == nil {
+			e.t.Error("the old hosts have taken a write of a client that knows the survivor")
+		}
+		for i, c := range []*client.Client{must(e.connect().On("shop")), e.connect()} {
 			if _, err := c.Do(e.t.Context(), put); err == nil {
 				e.t.Errorf("client %d: the old hosts have taken a write", i)
 			}

@@ -53,14 +53,14 @@ func (h hosting) plan(id core.NodeID, machine string) (flags string) {
 	return flags
 }
 
-// recoverCluster recovers the default machine from nodes that are stopped.
-func (h hosting) recoverCluster(survivors ...core.NodeID) datadir.Recovery {
-	r := datadir.RecoverRequest{Survivors: survivors}
+// recoverCluster recovers all machines from nodes that are stopped.
+func (h hosting) recoverCluster(survivors ...core.NodeID) {
+	var r datadir.RecoverRequest
 	for _, id := range survivors {
-		r.Dirs = append(r.Dirs, h.Host(id).Dir())
+		r.Paths = append(r.Paths, h.Host(id).Dir())
 	}
 	r.Confirm = must(datadir.Recover(r)).Confirm
-	return must(datadir.Recover(r))
+	must(datadir.Recover(r))
 }
 
 func TestMachineIsRecoveredAfterTwoOfFiveNodesAreDestroyed(t *testing.T) {
@@ -118,17 +118,15 @@ func TestRecoveryOfTheClusterKeepsOtherMachines(t *testing.T) {
 			h.Host(id).Kill()
 		}
 		survivors := a.Replicas[:2] // a majority of the machine, and not of the cluster
-		start := h.recoverCluster(survivors...).Start
+		h.recoverCluster(survivors...)
+		start := survivors[0]
 		for _, id := range survivors {
-			if id != start {
-				h.Host(id).Peers, h.Host(id).Join = survivors, true
-			}
 			h.Host(id).Start()
 		}
 		h.add(start, "a", 2)
 		h.wantSum("a", 2)
-		if h.Directory().Find("a", directory.Ready).History != a.History {
-			t.Errorf("got %s, want the history %+v", directory.Encode(h.Directory()), a.History)
+		if h.Directory().Find("a", directory.Ready).History.After != a.History.ID {
+			t.Errorf("got %s, want a history after %+v", directory.Encode(h.Directory()), a.History)
 		}
 	})
 }
@@ -141,11 +139,9 @@ func TestPlanListsTheMachinesThatNoSurvivorHas(t *testing.T) {
 		for _, id := range h.Running() {
 			h.Host(id).Kill()
 		}
-		plan := must(datadir.Recover(datadir.RecoverRequest{
-			Dirs: []string{h.Host(survivor).Dir()}, Survivors: []core.NodeID{survivor},
-		}))
+		plan := must(datadir.Recover(datadir.RecoverRequest{Paths: []string{h.Host(survivor).Dir()}}))
 		if !slices.Equal(plan.Missing, []string{"solo"}) {
-			t.Errorf("got %v, %s", plan.Missing, plan.MissingError)
+			t.Errorf("got %v", plan.Missing)
 		}
 	})
 }
@@ -173,8 +169,6 @@ func TestClusterThatIsRecoveredToAnOlderStateDeletesNothing(t *testing.T) {
 		h.recoverCluster(1)
 		h.Host(1).Start()
 
-		// The store may have lost entries of any machine, so the old vote of none counts.
-		must(h.recover(1, "early", h.plan(1, "early")))
 		h.add(1, "early", 2)
 		h.Settle()
 		h.Pass(10 * time.Second)

@@ -346,6 +346,15 @@ func givesMajority(zoneOf func(core.NodeID) string, before, after []core.NodeID)
 	return len(before) >= MinVoters && majority(after) != "" && majority(after) != majority(before)
 }
 
+// AcceptNewDisk takes note that a recovery has given the directories of a host new disk ids.
+func (h *Host) AcceptNewDisk() {
+	now := h.identities()
+	for name, was := range h.held {
+		was.Disk = now[name].Disk
+		h.held[name] = was
+	}
+}
+
 // checkVolumes checks that each volume still has the directories that it had, with their logs.
 func (s *Site) checkVolumes() {
 	for _, h := range s.Hosts {

@@ -11,7 +11,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/setups"
 	"github.com/tidelock-raft/tidelock/cli/internal/lab/whole"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
-	"github.com/tidelock-raft/tidelock/core"
 )
 
 var stride = flag.Int("whole.stride", 17, "kill the founder at every so many steps")
@@ -170,14 +169,13 @@ func TestEmptyHostsJoinARecoveredNode(t *testing.T) {
 			survivor := s.Leader()
 			s.Kill(s.Hosts...)
 			s.EndHistory()
-			r := datadir.RecoverRequest{
-				Dirs: []string{survivor.Dir()}, Survivors: []core.NodeID{survivor.ID},
-			}
+			r := datadir.RecoverRequest{Paths: []string{survivor.Dir()}}
 			plan, err := datadir.Recover(r)
 			s.Check(err)
 			r.Confirm = plan.Confirm
 			_, err = datadir.Recover(r)
 			s.Check(err)
+			survivor.AcceptNewDisk()
 			empty := slices.DeleteFunc(s.All(), func(h *whole.Host) bool { return h == survivor })
 			for _, h := range empty {
 				h.LoseDisk()

@@ -213,6 +213,9 @@ func (d *Data) checkPresent(dir string, owner nodedir.Identity) error {
 		err = &core.CorruptError{Path: filepath.Join(dir, owner.Store), Offset: -1,
 			Err: fmt.Errorf("the log is gone, but there is a snapshot of %v", list[0])}
 	}
+	if errors.Is(err, core.ErrCorrupt) {
+		return noLogError{err}
+	}
 	return err
 }
 

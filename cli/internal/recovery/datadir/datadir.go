@@ -48,14 +48,22 @@ func Open(ctx context.Context, dir string, stores Stores) (*Data, error) {
 	return openOn(ctx, nodedir.Corrected(vfs.OS()), lockToRead, dir, "", stores)
 }
 
-// open is Open with some way to lock. The name of the store may end in suffix.
-func open(
-	acquire func(vfs.FS, string) (io.Closer, error), dir, suffix string, stores Stores,
-) (*Data, error) {
-	return openOn(context.Background(), vfs.OS(), acquire, dir, suffix, stores)
+// openLocked is Open for a directory that the caller has locked.
+func openLocked(dir string, stores Stores) (*Data, error) {
+	return openOn(context.Background(), vfs.OS(), isLocked, dir, "", stores)
 }
 
-// openOn is open with the file system from which the small files are read.
+// isLocked stands for lock if the caller has the lock.
+func isLocked(vfs.FS, string) (io.Closer, error) { return io.NopCloser(nil), nil }
+
+// noLogError is the error for a store that is missing or empty, but should have a log.
+type noLogError struct{ error }
+
+// Unwrap returns the damage.
+func (e noLogError) Unwrap() error { return e.error }
+
+// openOn is Open with the file system from which the small files are read, and some way to lock.
+// The name of the store ends in suffix.
 func openOn(
 	ctx context.Context, fsys vfs.FS, acquire func(vfs.FS, string) (io.Closer, error),
 	dir, suffix string, stores Stores,
@@ -72,6 +80,9 @@ func openOn(
 		err = d.checkPresent(dir, owner)
 	} else if errors.Is(err, fs.ErrNotExist) {
 		err = cmp.Or(checkLost(fsys, dir, owner), err)
+		if !nodedir.IsDirectory(Place{owner.Store, dir}.path()) {
+			err = noLogError{err}
+		}
 	}
 	if err != nil {
 		return nil, errors.Join(nodedir.Damaged(err, dir), d.Close())
@@ -145,7 +156,7 @@ func lock(fsys vfs.FS, dir string) (io.Closer, error) {
 	return held, nil
 }
 
-// lockAny is lock for a directory that may have an unfinished plan of RecoverAll.
+// lockAny is lock for a directory that may have an unfinished plan of Recover.
 func lockAny(fsys vfs.FS, dir string) (io.Closer, error) {
 	lock, err := nodedir.Lock(fsys, dir)
 	if errors.Is(err, vfs.ErrLocked) {
@@ -164,10 +175,7 @@ func (d *Data) openStore(
 		return fmt.Errorf("make a directory for a copy: %w", err)
 	}
 	m := migration{owner: owner, scratch: d.scratch, stores: d.stores}
-	path := Place{owner.Store, dir}.path()
-	if _, err := os.Stat(path + suffix); err == nil {
-		path += suffix
-	}
+	path := Place{owner.Store, dir}.path() + suffix
 	if d.Store, err = m.openCopy(ctx, owner.Store, path); err != nil {
 		return fmt.Errorf("open %v: %w", Place{owner.Store, dir}, err)
 	}

@@ -28,7 +28,7 @@ const (
 	maxMarkBytes = 64
 )
 
-// Description is all that RecoverAll needs to know of a data directory on another host.
+// Description is all that Recover needs to know of a data directory on another host.
 type Description struct {
 	Format  int            `json:"tidelock_directory"`
 	Node    core.NodeID    `json:"node"`
@@ -43,6 +43,9 @@ type Description struct {
 	// Mark is random, and the directory has it too. So a description fits only one copy of a
 	// directory, and two clusters that are made of the same snapshots get different histories.
 	Mark string `json:"mark,omitempty"`
+
+	// Awaits are the nodes that may still have the history After; see readEarlierRecovery.
+	Awaits []core.NodeID `json:"awaits,omitempty"`
 }
 
 // logEnd describes the log of a replica.
@@ -55,6 +58,10 @@ type logEnd struct {
 	Last    core.Position  `json:"last"`
 	Time    int64          `json:"time_ns,string"` // of Last
 	Members []byte         `json:"members"`        // the newest core.Membership; empty: no entries
+
+	// IsDamaged says that the log or its snapshot cannot be read. Last is zero if it is unknown.
+	IsDamaged bool  `json:"damaged,omitzero"`
+	damage    error // the cause, if the directory is on this host
 }
 
 // endsLike reports whether two logs have the same last entry, and so the same state. The time tells
@@ -69,48 +76,78 @@ func (d *Description) log(g core.GroupID) logEnd {
 	return logEnd{}
 }
 
+// equal reports whether two descriptions are of the same state of a directory. It ignores Awaits,
+// which earlier versions do not write.
+func (d *Description) equal(o Description) bool {
+	o.Awaits = d.Awaits
+	return bytes.Equal(encode(d), encode(o))
+}
+
 // Describe describes a data directory, and leaves a new mark in it. Errors: exit.ErrUsage,
 // core.ErrCorrupt.
 func Describe(dir string, stores Stores) (d Description, err error) {
-	data, err := open(lock, dir, "", stores)
+	if _, err := readPresentOwner(vfs.OS(), dir); err != nil {
+		return d, err
+	}
+	held, err := lock(vfs.OS(), dir)
 	if err != nil {
 		return d, err
 	}
-	if d, err = data.describe(dir); err == nil {
+	if d, err = describe(dir, stores); err == nil {
 		d.Mark = rand.Text()
 		err = vfs.WriteFile(vfs.OS(), filepath.Join(dir, markName), []byte(d.Mark))
 	}
-	return d, closeAll(err, data)
+	return d, closeAll(err, held)
 }
 
-// describe returns the description of an open directory, without its mark.
-func (d *Data) describe(dir string) (Description, error) {
+// describe returns the description of a locked directory, without its mark.
+func describe(dir string, stores Stores) (found Description, err error) {
 	owner, err := nodedir.ReadIdentity(vfs.OS(), dir)
 	if err != nil {
-		return Description{}, err
+		return found, err
 	}
 	replicas, err := readReplicas(dir)
 	if err != nil {
-		return Description{}, err
+		return found, err
 	}
-	found := Description{
+	found = Description{
 		Format: descriptionFormat, Node: owner.Node, Cluster: owner.Cluster, History: owner.History.ID,
-		After: owner.After,
+		After: owner.After, Logs: []logEnd{{Group: core.DefaultGroup, Name: core.DefaultMachine}},
 	}
-	first := nodedir.Replica{Group: core.DefaultGroup, Name: core.DefaultMachine}
-	for _, r := range slices.Insert(replicas, 0, first) {
-		l := logEnd{Group: r.Group, Name: r.Name, History: r.History.ID, Epoch: r.Epoch}
-		if err := d.readEnd(&l); err != nil && !errors.Is(err, core.ErrNoGroup) {
-			return found, nodedir.Damaged(fmt.Errorf("machine %s: %w", r.Name, err), dir)
+	for _, r := range replicas {
+		found.Logs = append(found.Logs,
+			logEnd{Group: r.Group, Name: r.Name, History: r.History.ID, Epoch: r.Epoch})
+	}
+	data, err := openLocked(dir, stores)
+	if _, hasNoLog := errors.AsType[noLogError](err); hasNoLog && wasRenamed(dir, stores) {
+		return found, nil
+	}
+	if err != nil {
+		return found, err
+	}
+	err = data.readLogs(&found)
+	return found, closeAll(nodedir.Damaged(err, dir), data)
+}
+
+// readLogs sets the fields of a description that come from the store.
+func (d *Data) readLogs(found *Description) (err error) {
+	for i := range found.Logs {
+		l := &found.Logs[i]
+		switch err := nodedir.Damaged(d.readEnd(l), d.dir); {
+		case err == nil, errors.Is(err, core.ErrNoGroup):
+		case isLost(err):
+			l.IsDamaged, l.damage = true, err
+		default:
+			return fmt.Errorf("machine %s: %w", l.Name, err)
 		}
-		found.Logs = append(found.Logs, l)
 	}
-	if found.Logs[0].Last.Index > 0 {
-		if found.Machines, err = d.readMachines(); err != nil {
-			return found, nodedir.Damaged(fmt.Errorf("read the list of machines: %w", err), dir)
-		}
+	if first := found.Logs[0]; first.Last.Index == 0 || first.IsDamaged {
+		return nil
 	}
-	return found, nil
+	if found.Machines, err = d.readMachines(); err != nil {
+		return fmt.Errorf("read the list of machines: %w", err)
+	}
+	return d.readEarlierRecovery(found)
 }
 
 // readEnd sets the fields of l that come from the store, and checks the snapshot.
@@ -160,7 +197,7 @@ func readDescription(path string) (d Description, err error) {
 		}
 	}
 	if err != nil {
-		return d, exit.Usagef("%s is neither a data directory nor the output of tidelock recover --all "+
+		return d, exit.Usagef("%s is neither a data directory nor the output of tidelock recover "+
 			"DIR --describe: %v", path, err)
 	}
 	return d, nil

@@ -218,7 +218,7 @@ func (d *Data) remains(
 	if others == 0 {
 		return last, members, exit.Usagef("%s: node %d is the only voter, so no other node can supply "+
 			"the missing data: %s",
-			dir, owner.Node, nodedir.OnlyVoter(dir, owner.Node, lost))
+			dir, owner.Node, nodedir.OnlyVoter(dir, lost))
 	}
 	return last, members, nil
 }

@@ -81,46 +81,6 @@ func wantGroups(t *testing.T, dir string, want ...core.GroupID) (haveVotes bool)
 	return slices.Equal(replicas, replicasForTest)
 }
 
-func TestRecoveryKeepsOtherMachines(t *testing.T) {
-	one := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2))
-	three := withReplicas(t, survivorForTest(t, 3, "c", 1, 1))
-	r := RecoverRequest{Dirs: []string{one, three}, Survivors: []core.NodeID{1, 3}}
-	plan, err := Recover(r)
-	noError(t, err)
-	if !slices.Equal(plan.Survivors[1].Machines, []string{"locks", "orders"}) {
-		t.Errorf("got %+v", plan.Survivors[1])
-	}
-	for range 2 { // it can be repeated
-		r.Confirm = plan.Confirm
-		_, err = Recover(r)
-		noError(t, err)
-		if !wantGroups(t, one, 1, 7, 8) || !wantGroups(t, three, 7, 8) {
-			t.Error("the replicas have lost their votes")
-		}
-	}
-	aside, err := open(lock, three, asideSuffix+plan.Confirm, nil)
-	noError(t, err)
-	defer aside.Close()
-	if state, err := aside.Store.State(core.DefaultGroup); err != nil || state.Last.Index != 2 {
-		t.Errorf("set aside: got %+v, %v", state, err)
-	}
-}
-
-func TestRecoveryEndsTheVotesOfAStoreThatHasLostItsEnd(t *testing.T) {
-	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2))
-	runs := nodedir.Runs{Last: 1, Written: []nodedir.Written{{Group: 7, Term: 1, Index: 3}}}
-	noError(t, runs.Write(vfs.OS(), dir))
-	r := RecoverRequest{Dirs: []string{dir}, Survivors: []core.NodeID{1}}
-	plan, err := Recover(r)
-	noError(t, err)
-	r.Confirm = plan.Confirm
-	_, err = Recover(r)
-	noError(t, err)
-	if wantGroups(t, dir, 1, 7, 8) || !plan.Survivors[0].Renewed {
-		t.Errorf("the replicas have kept their votes: %+v", plan.Survivors[0])
-	}
-}
-
 func TestRejoinSetsAsideOnlyWhatCannotContinue(t *testing.T) {
 	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2)) // its votes belong to nodes
 	lost, err := filepath.Glob(filepath.Join(nodedir.Snapshots(dir), "snapshot-*8-*"))

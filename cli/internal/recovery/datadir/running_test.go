@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"os"
 	"testing"
 	"time"
@@ -16,16 +17,18 @@ import (
 // patience bounds every wait of these tests.
 const patience = 20 * time.Second
 
+var smallSegments = server.Plugin{Name: "wal", Options: map[string]string{"segment": "64KiB"}}
+
 // running is a node that runs beside the test.
 type running struct {
 	*server.Node
 	client *client.Client
 }
 
-// runForTest starts a node on free ports.
+// runForTest starts a node on free ports, unless it has an address for peers.
 func runForTest(t *testing.T, c server.Config) *running {
 	t.Helper()
-	c.Listen, c.APIListen = "127.0.0.1:0", "127.0.0.1:0"
+	c.Listen, c.APIListen = cmp.Or(c.Listen, "127.0.0.1:0"), "127.0.0.1:0"
 	c.Tick, c.Heartbeat, c.Election = time.Millisecond, 5*time.Millisecond, 20*time.Millisecond
 	n, err := server.Start(t.Context(), c)
 	if err != nil {

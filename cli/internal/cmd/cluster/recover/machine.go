@@ -22,9 +22,13 @@ import (
 // machineAction recovers another machine than the default one, or those of a pattern. Only the flag
 // names them, never the environment or a context.
 func machineAction(c *cli.Context, o connect.Options) error {
-	if c.NArg() > 0 || c.IsSet("survivors") || c.IsSet("held") || program.Said(c, "target") {
-		return exit.Usagef("recover: --on-machine takes no DIR, --survivors, --held or --target: the " +
-			"running cluster finds the survivors")
+	if c.NArg() > 0 || program.Said(c, "target") {
+		return exit.Usagef("recover: --on-machine takes no DIR or --target: the running cluster finds " +
+			"the survivors")
+	}
+	if err := refuseFlags(c, "cannot be used with --on-machine", "addresses", "copy", "describe",
+		"all", "survivors", "held"); err != nil {
+		return err
 	}
 	destroyed, err := nodes(c.String("destroyed"))
 	if err != nil {

@@ -77,31 +77,38 @@ func probe(
 	}
 	found, ok := diagnose.Find(ctx, c, own.Cluster, m, given)
 	if ok && !waits(found) && !isNamesake(found, own.History, m) {
-		s.State, s.Seen = stateRunning, "answers at "+found.Endpoint
-		if g := found.Group(); g != nil {
-			s.Group = *g
-		}
-		if h := found.Status.History; h != nil {
-			s.History = h.ID
-		}
+		s = answering(found)
+		s.Node, s.Addr = m.ID, m.Addr
 		return s
 	}
 	s.State, s.Seen = probePeerAddress(ctx, peerDialer(o), own.Cluster, m)
 	return s
 }
 
+// answering returns the probed of a node that answers clients.
+func answering(n diagnose.Node) probed {
+	s := probed{Node: n.Status.Node, State: stateRunning, Seen: "answers at " + n.Endpoint}
+	if g := n.Group(); g != nil {
+		s.Group = *g
+	}
+	if h := n.Status.History; h != nil {
+		s.History = h.ID
+	}
+	return s
+}
+
 // isNamesake reports whether a node with the id of a member certainly belongs to another cluster of
 // the same name: its history is unrelated, and its address for peers is another.
 func isNamesake(n diagnose.Node, own core.History, m core.Member) bool {
-	h, g := n.Status.History, n.Group()
-	if h == nil || h.ID == 0 || own.ID == 0 || g == nil {
-		return false
-	}
-	isRelated := h.ID == own.ID || h.After == own.ID ||
-		own.After != 0 && (h.ID == own.After || h.After == own.After)
-	return !isRelated && slices.ContainsFunc(g.Members, func(o core.MemberStatus) bool {
-		return o.ID == m.ID && o.Addr != m.Addr
-	})
+	hasMoved := func(o core.MemberStatus) bool { return o.ID == m.ID && o.Addr != m.Addr }
+	g := n.Group()
+	return g != nil && isUnrelated(n, own) && slices.ContainsFunc(g.Members, hasMoved)
+}
+
+// isUnrelated reports whether the history of a node is known, and unrelated to a known one.
+func isUnrelated(n diagnose.Node, own core.History) bool {
+	h := n.Status.History
+	return h != nil && h.ID != 0 && own.ID != 0 && h.ID != own.ID && !h.IsRelatedTo(own)
 }
 
 type dialFunc func(ctx context.Context, address string) (net.Conn, error)

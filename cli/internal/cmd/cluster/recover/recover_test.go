@@ -1,7 +1,7 @@
 package recover
 
 import (
-	"os"
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,46 +11,89 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
+	"github.com/tidelock-raft/tidelock/persist/vfs"
+	"github.com/tidelock-raft/tidelock/plugins"
+	_ "github.com/tidelock-raft/tidelock/plugins/minimal"
 )
+
+// survivor returns the data directory of node 1 of the cluster c, whose other members are given.
+func survivor(t *testing.T, others ...core.Member) string {
+	t.Helper()
+	dir, owner := t.TempDir(), nodedir.NewIdentity(1, "c", "wal")
+	owner.History.ID = 5
+	members := append([]core.Member{{ID: 1, Role: core.Voter, Addr: listener(t, true)}}, others...)
+	store, err := plugins.OpenStore("wal", plugins.Env{
+		Node: 1, Cluster: core.ClusterIDOf("c"), Dir: filepath.Join(dir, "wal"),
+	}, map[string]string{"segment": "64KiB"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = store.Write([]core.Update{{
+		Group: core.DefaultGroup, Hard: core.HardState{Term: 1},
+		Install: &core.SnapshotMeta{Membership: core.Membership{Members: members}},
+		Entries: []core.Entry{{Position: core.Position{Term: 1, Index: 1}, Kind: core.EntryNoop}},
+	}})
+	if err := errors.Join(err, store.Close(), owner.Write(vfs.OS(), dir)); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
 
 func TestWhatRecoverAsksFor(t *testing.T) {
 	t.Setenv("RAFT_TARGET", "1") // recover ignores it
-	dir := t.TempDir()
-	identity := `{"format":1,"node":1,"cluster":"c","store":"wal"}`
-	if err := os.WriteFile(filepath.Join(dir, "identity.json"), []byte(identity), 0o600); err != nil {
+	dir := survivor(t, core.Member{ID: 2, Role: core.Voter, Addr: listener(t, true)})
+	running := survivor(t)
+	held, err := datadir.Lock(running)
+	if err != nil {
 		t.Fatal(err)
 	}
-	node := func(id, leader core.NodeID, cluster string) map[string]core.NodeStatus {
-		return map[string]core.NodeStatus{"127.0.0.1:8102": {Node: id,
-			Cluster: core.ClusterIDOf(cluster), Groups: []core.GroupStatus{{Group: 1, Leader: leader}}}}
+	defer held.Close()
+	node := func(id, leader core.NodeID, cluster string, h core.HistoryID) map[string]core.NodeStatus {
+		return map[string]core.NodeStatus{"127.0.0.1:8102": {
+			Node: id, Cluster: core.ClusterIDOf(cluster), History: &core.History{ID: h},
+			Groups: []core.GroupStatus{{Group: 1, Leader: leader}},
+		}}
 	}
+	const planned, described = `--destroyed 2 --confirm `, "tidelock recover DIR --describe"
 	for _, c := range []struct {
 		words string
 		nodes map[string]core.NodeStatus
 		code  exit.Code
 		text  string
 	}{
-		{"--survivors 1 --plan", nil, exit.Usage, "want DIR…"},
-		{dir + " --plan", nil, exit.Usage, "--survivors is missing"},
-		{dir + " --survivors 1", nil, exit.Usage, "use --plan first"},
-		{dir + " --survivors 1 --plan --confirm x", nil, exit.Usage, "use --plan first"},
-		{dir + " --survivors 1,x --plan", nil, exit.Usage, `"x" is not the id of a node`},
-		{dir + " --survivors 1,1 --plan", nil, exit.Usage, "duplicate node 1"},
-		{dir + " --survivors 1,3 --held 3=7 --plan", nil, exit.Usage,
-			`--held must be id=term.index, got "3=7"`},
-		{dir + " --survivors 1,3 --held 0=7.1 --plan", nil, exit.Usage, `"0" is not the id of a node`},
-		{dir + " --survivors 1 --plan --target 1", nil, exit.Usage, "--target is not allowed"},
-		{"nowhere --survivors 1 --plan", nil, exit.Usage, `{"error":"usage"`},
-		{dir + " --survivors 1 --plan", node(2, 2, "c"), exit.Failed,
-			`{"error":"leader_known","message":"127.0.0.1:8102: node 2 knows a leader, node 2`},
-		{dir + " --survivors 1 --plan", node(2, 0, "c"), exit.Failed,
-			`{"error":"not_lost","message":"127.0.0.1:8102: node 2 answers`},
-		{dir + " --survivors 1 --plan", map[string]core.NodeStatus{"127.0.0.1:8102": {
+		{"--plan", nil, exit.Usage, "want DIR…"},
+		{dir + " --plan", nil, exit.OK, planned},
+		{"--all " + dir + " --plan", nil, exit.OK, planned},
+		{dir, nil, exit.Usage, "use --plan first"},
+		{dir + " --plan --confirm x", nil, exit.Usage, "use --plan first"},
+		{dir + " --destroyed 2,x --plan", nil, exit.Usage, `"x" is not the id of a node`},
+		{dir + " --destroyed 2,2 --plan", nil, exit.Usage, "duplicate node 2"},
+		{dir + " --survivors 1 --plan", nil, exit.Usage, "run: tidelock recover " + dir + " --plan"},
+		{dir + " --survivors 1 --confirm x", nil, exit.Usage, "tidelock recover " + dir + " --plan"},
+		{dir + " --survivors 1,3 --plan", nil, exit.Usage, described},
+		{dir + " --held 3=7.1 --plan", nil, exit.Usage, described},
+		{dir + " --plan --target 1", nil, exit.Usage, "--target is not allowed"},
+		{dir + " --plan --replicas 1", nil, exit.Usage, "--replicas needs --on-machine"},
+		{dir + " --plan --describe", nil, exit.Usage, "--plan cannot be used with --describe"},
+		{"--on-machine a --all --plan", nil, exit.Usage, "--all cannot be used with --on-machine"},
+		{"--on-machine a --copy b --plan", nil, exit.Usage, "--copy cannot be used with"},
+		{"nowhere --plan", nil, exit.Usage, `{"error":"usage"`},
+		{dir + " --plan", node(2, 2, "c", 5), exit.Failed,
+			`{"error":"leader_known","message":"node 2 answers at 127.0.0.1:8102 and knows a leader`},
+		{dir + " --plan", node(2, 0, "c", 5), exit.Failed,
+			`{"error":"not_lost","message":"node 2 answers`},
+		{dir + " --plan", node(7, 0, "c", 5), exit.Failed, "node 7 answers"}, // the log lacks it
+		{dir + " --plan", node(7, 7, "c", 6), exit.OK, planned},
+		{dir + " --plan", node(2, 2, "d", 5), exit.OK, planned},
+		{dir + " --plan --copy d", node(2, 2, "c", 5), exit.OK, "--confirm"},
+		{dir + " --plan", map[string]core.NodeStatus{"127.0.0.1:8102": {
 			Cluster: core.ClusterIDOf("c"), Discovery: &core.DiscoveryStatus{
 				DiscoveredNode: core.DiscoveredNode{State: core.DiscoveryWaiting},
 			},
-		}}, exit.Failed, dir + "/wal: "},
-		{dir + " --survivors 1 --plan", node(2, 2, "d"), exit.Failed, dir + "/wal: "},
+		}}, exit.OK, planned},
+		{running + " --plan", node(2, 2, "c", 5), exit.Failed, "recovery is not necessary"},
+		{running + " --plan", node(1, 0, "c", 5), exit.Usage, "stop the node first"},
 	} {
 		cluster := &connecttest.Cluster{Nodes: c.nodes}
 		got := cluster.Run(t, New, "", append([]string{"recover"}, strings.Fields(c.words)...)...)
@@ -62,12 +105,12 @@ func TestWhatRecoverAsksFor(t *testing.T) {
 
 func TestPlansAdviseToSaveTheLogsThatAreNotKept(t *testing.T) {
 	var b strings.Builder
-	cluster := outcome{Recovery: datadir.Recovery{Start: 1, Survivors: []datadir.Survivor{
-		{Node: 1, Dir: "d1"}, {Node: 2, Dir: "d2", Overlap: datadir.Prefix},
-		{Node: 3, Dir: "d3", Overlap: datadir.Differs},
+	cluster := outcome{Recovery: datadir.Recovery{Machines: []datadir.RecoveredMachine{
+		{Name: "a", Kept: []core.NodeID{1}, Aside: []core.NodeID{2}},
+		{Name: "b", Kept: []core.NodeID{1}, Aside: []core.NodeID{3}, Differs: []core.NodeID{3}},
+		{Name: "c", Kept: []core.NodeID{1}, Aside: []core.NodeID{3}, Uncompared: []core.NodeID{3}},
 	}}}
-	if err := cluster.Text(&b); err != nil || strings.Count(b.String(), " first;") != 1 ||
-		!strings.Contains(b.String(), "that node 1 lacks: copy d3 first") {
+	if err := cluster.Text(&b); err != nil || strings.Count(b.String(), "directories first;") != 2 {
 		t.Errorf("got %s, %v", &b, err)
 	}
 	b.Reset()
@@ -82,7 +125,7 @@ func TestPlansAdviseToSaveTheLogsThatAreNotKept(t *testing.T) {
 func TestPlanNamesTheMachinesWithoutAReplica(t *testing.T) {
 	var b strings.Builder
 	plan := outcome{Recovery: datadir.Recovery{Missing: []string{"solo"}}}
-	if err := plan.Text(&b); err != nil || !strings.Contains(b.String(), "no replica of solo") {
+	if err := plan.Text(&b); err != nil || !strings.Contains(b.String(), "solo has no log") {
 		t.Errorf("got %s, %v", &b, err)
 	}
 }

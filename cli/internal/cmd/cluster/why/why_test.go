@@ -38,7 +38,7 @@ func TestNoQuorum(t *testing.T) {
 	s.leader()
 	s.stopNode(2)
 	s.stopNode(3)
-	s.found("no_quorum", "tidelock recover DIR --survivors 1 --plan", 2, 3)
+	s.found("no_quorum", "tidelock recover DIR --plan", 2, 3)
 	s.found("down", "start node 3 as before", 3)
 }
 

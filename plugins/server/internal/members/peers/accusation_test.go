@@ -60,7 +60,7 @@ func TestAccuserStopsOnlyANodeThatMayHaveLostData(t *testing.T) {
 			v.Records.Heard()[2].Run != 5 {
 			t.Errorf("%s: got %v, ended by %v, held: %v", c.name, err, *ended, v.Standing.isHeld())
 		}
-		if c.ends && !strings.Contains((*ended).Error(), "tidelock recover --all") {
+		if c.ends && !strings.Contains((*ended).Error(), "tidelock recover DIR…") {
 			t.Errorf("%s: got %v", c.name, *ended)
 		}
 	}

@@ -268,7 +268,7 @@ func (v *verifier) runsTwice(by core.NodeID, hasOtherDisk bool) error {
 	}
 	return fmt.Errorf("another process runs as this node: node %d reaches it at the node's address. "+
 		"Stop one of them, and never use two copies of a data directory; this one is %s. To make "+
-		"copies a cluster of their own: tidelock recover --all DIR… --copy NAME --plan", by, v.Dir)
+		"copies a cluster of their own: tidelock recover DIR… --copy NAME --plan", by, v.Dir)
 }
 
 // machineText names the machine of a peer, if this program has it.

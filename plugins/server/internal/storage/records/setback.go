@@ -10,7 +10,7 @@ import (
 
 // IfAllAreCopies ends the error of a node on an older copy, where tidelock rejoin is no cure.
 const IfAllAreCopies = "If all nodes run on copies, stop them, and instead run: tidelock recover " +
-	"--all DIR… --plan"
+	"DIR… --plan"
 
 // SetBack returns the error of a node whose data directory is known to be an older copy. It matches
 // core.ErrCorrupt.

@@ -15,9 +15,12 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
+// asideSuffix and Recovery.Confirm are appended to the names of what is set aside.
+const asideSuffix = ".before-"
+
 // carryOut changes the directories of this host. All get the plan before any is changed, and keep
 // it until all are done. Each step can be repeated, also after later ones.
-func (v *allRecovery) carryOut(p *allPlan) error {
+func (v *recovery) carryOut(p *recoveryPlan) error {
 	writeLogs := func(d *localDir) error { return p.writeLogs(d, v.Stores) }
 	for _, step := range []func(*localDir) error{
 		p.writePending, p.copyStore, writeLogs, p.writeReplicas, p.writeOwner, p.writeAudit, finish,
@@ -38,12 +41,12 @@ func (v *allRecovery) carryOut(p *allPlan) error {
 	return nil
 }
 
-func (p *allPlan) writePending(d *localDir) error {
-	return nodedir.Pending{Confirm: p.code, Plan: encode(p.allInput)}.Write(vfs.OS(), d.path)
+func (p *recoveryPlan) writePending(d *localDir) error {
+	return nodedir.Pending{Confirm: p.code, Plan: encode(p.planInput)}.Write(vfs.OS(), d.path)
 }
 
 // copyStore copies the store of a node that gives up a log.
-func (p *allPlan) copyStore(d *localDir) error {
+func (p *recoveryPlan) copyStore(d *localDir) error {
 	losesLog := func(g groupPlan) bool { return slices.Contains(g.Aside, d.owner.Node) }
 	if !slices.ContainsFunc(p.groups, losesLog) {
 		return nil
@@ -53,7 +56,7 @@ func (p *allPlan) copyStore(d *localDir) error {
 }
 
 // writeLogs extends the logs that continue, and removes the others.
-func (p *allPlan) writeLogs(d *localDir, stores Stores) error {
+func (p *recoveryPlan) writeLogs(d *localDir, stores Stores) error {
 	store, err := stores.open(d.owner, d.owner.Store, Place{d.owner.Store, d.path}.path())
 	if err != nil {
 		return err
@@ -69,7 +72,7 @@ func (p *allPlan) writeLogs(d *localDir, stores Stores) error {
 }
 
 // extend appends the new entries to a log, except those that an earlier attempt has appended.
-func (p *allPlan) extend(store core.Store, g *groupPlan) error {
+func (p *recoveryPlan) extend(store core.Store, g *groupPlan) error {
 	state, err := store.State(g.newest.Group)
 	if err != nil {
 		return err
@@ -86,7 +89,7 @@ func (p *allPlan) extend(store core.Store, g *groupPlan) error {
 
 // entries returns the new entries of a group. Those of core.DefaultGroup begin its history, and
 // tell the directory what has become of the other machines.
-func (p *allPlan) entries(g *groupPlan) (list []core.Entry) {
+func (p *recoveryPlan) entries(g *groupPlan) (list []core.Entry) {
 	add := func(kind core.EntryKind, data []byte) {
 		at := core.Position{Term: g.term, Index: g.Last.Index + core.Index(len(list)) + 1}
 		list = append(list, core.Entry{Position: at, Kind: kind, Time: g.Time, Data: data})
@@ -110,7 +113,7 @@ func (p *allPlan) entries(g *groupPlan) (list []core.Entry) {
 
 // empty removes a log and sets its snapshots aside. A node creates its replicas of other machines
 // again by itself. That of core.DefaultGroup gets the members, so that the node needs no flags.
-func (p *allPlan) empty(store core.Store, g *groupPlan, dir string) error {
+func (p *recoveryPlan) empty(store core.Store, g *groupPlan, dir string) error {
 	id := g.newest.Group
 	_, err := store.State(id)
 	if err == nil {
@@ -132,7 +135,7 @@ func (p *allPlan) empty(store core.Store, g *groupPlan, dir string) error {
 }
 
 // writeReplicas gives the replicas that continue their new ids, and forgets the others.
-func (p *allPlan) writeReplicas(d *localDir) error {
+func (p *recoveryPlan) writeReplicas(d *localDir) error {
 	replicas, err := readReplicas(d.path)
 	if len(replicas) == 0 {
 		return err
@@ -154,7 +157,7 @@ func (p *allPlan) writeReplicas(d *localDir) error {
 }
 
 // writeOwner writes the new identity, and forgets what the node has known of its peers.
-func (p *allPlan) writeOwner(d *localDir) error {
+func (p *recoveryPlan) writeOwner(d *localDir) error {
 	owner := d.owner
 	owner.Cluster, owner.History = p.cluster, p.groups[0].history
 	owner.Disk, owner.Lost, owner.Removed = p.disk(core.DefaultGroup, owner.Node), false, false
@@ -179,7 +182,7 @@ func (p *allPlan) writeOwner(d *localDir) error {
 }
 
 // audit returns the audit without its time, which differs between hosts.
-func (p *allPlan) audit() nodedir.Audit {
+func (p *recoveryPlan) audit() nodedir.Audit {
 	g := &p.groups[0]
 	return nodedir.Audit{
 		Recovered: true, Survivors: g.members.With(core.Voter | core.Learner), Lost: p.lost,
@@ -188,7 +191,7 @@ func (p *allPlan) audit() nodedir.Audit {
 	}
 }
 
-func (p *allPlan) writeAudit(d *localDir) error {
+func (p *recoveryPlan) writeAudit(d *localDir) error {
 	a := p.audit()
 	a.Time = time.Now().UTC().Format(time.RFC3339)
 	return replaceAudit(vfs.OS(), d.path, encode(a), asideSuffix+p.code)
@@ -203,4 +206,26 @@ func finish(d *localDir) error {
 		}
 	}
 	return vfs.OS().SyncDir(d.path)
+}
+
+// replaceAudit writes an audit into a data directory. That of an earlier recovery gets the suffix.
+func replaceAudit(fsys vfs.FS, dir string, audit []byte, suffix string) error {
+	path := filepath.Join(dir, nodedir.AuditName)
+	old, err := nodedir.ReadAudit(fsys, dir)
+	if err != nil && !errors.Is(err, core.ErrCorrupt) {
+		return err
+	}
+	if old != nil {
+		was, _ := nodedir.DecodeAudit(old)
+		is, _ := nodedir.DecodeAudit(audit)
+		if was.Last == is.Last && was.Before == is.Before && was.After == is.After {
+			return fsys.SyncDir(dir) // an earlier attempt has written it
+		}
+	}
+	if old != nil || err != nil {
+		if err := fsys.Rename(path, path+suffix); err != nil {
+			return err
+		}
+	}
+	return nodedir.WriteAudit(fsys, dir, audit)
 }

@@ -1,17 +1,14 @@
 package recover
 
 import (
-	"errors"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/connecttest"
-	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
+	"github.com/tidelock-raft/tidelock/cli/internal/recovery/datadir"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/transport/client"
 	"github.com/tidelock-raft/tidelock/transport/http"
@@ -67,11 +64,6 @@ func peer(
 // TestLostNodesAreLookedForWhereTheLogHasThem recovers node 1 without node 2, which has several
 // addresses in turn.
 func TestLostNodesAreLookedForWhereTheLogHasThem(t *testing.T) {
-	dir := t.TempDir()
-	identity := `{"format":1,"node":1,"cluster":"c","store":"wal","history":"0000000000000005"}`
-	if err := os.WriteFile(filepath.Join(dir, "identity.json"), []byte(identity), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	answers := func(leader core.NodeID) map[string]core.NodeStatus {
 		return map[string]core.NodeStatus{"127.0.0.1:8102": {Node: 2, Cluster: core.ClusterIDOf("c"),
 			Groups: []core.GroupStatus{{Group: 1, Leader: leader}}}}
@@ -102,22 +94,66 @@ func TestLostNodesAreLookedForWhereTheLogHasThem(t *testing.T) {
 		"taken":                  {open, nil, "", nil, "use --destroyed 2"},
 		"taken and destroyed":    {open, nil, "x", []core.NodeID{2}, ""},
 		"away, planned":          {away, nil, "", nil, ""},
-		"away":                   {away, nil, "x", nil, "add it to --destroyed; all lost nodes are 2"},
-		"away, another is said":  {away, nil, "x", []core.NodeID{3}, "add it to --destroyed"},
+		"away":                   {away, nil, "x", nil, "never run again, use --destroyed 2"},
+		"away, another is said":  {away, nil, "x", []core.NodeID{3}, "use --destroyed 2"},
 		"away and destroyed":     {away, nil, "x", []core.NodeID{2}, ""},
 		"away, with a transport": {"tcp://" + away, nil, "x", []core.NodeID{2}, ""},
 	} {
-		cluster := &connecttest.Cluster{Nodes: c.clients}
-		dial := func(client.Config) (connect.Client, error) { return cluster, nil }
-		o := Options{Options: connect.Options{Env: connect.Env{Connect: dial}, Timeout: time.Second}}
-		o.Dirs, o.Confirm, o.Destroyed = []string{dir}, c.confirm, c.destroyed
-		signs, err := o.search(t.Context(), []core.Member{{ID: 2, Addr: c.at}}, nil)
-		if c.want == "" && (err != nil || len(signs) != 1 || signs[0].Seen == "") ||
-			c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
-			t.Errorf("%s: got %+v, %v, want %q", name, signs, err, c.want)
+		o := optionsWith(c.clients)
+		o.Confirm, o.Destroyed = c.confirm, c.destroyed
+		plan := planFor(c.at)
+		plan.Lost = []core.NodeID{2}
+		signs, err := o.search(t.Context(), plan)
+		if c.want != "" {
+			if err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("%s: got %v, want %q", name, err, c.want)
+			}
+		} else if err != nil || len(signs) != 1 || signs[0].Seen == "" {
+			t.Errorf("%s: got %+v, %v", name, signs, err)
 		}
-		if strings.Contains(c.want, "say so") && !errors.Is(err, exit.ErrUsage) {
-			t.Errorf("%s: got %v, want a fault of usage", name, err)
+	}
+}
+
+// optionsWith returns the options of a client that reaches some nodes.
+func optionsWith(nodes map[string]core.NodeStatus) Options {
+	cluster := &connecttest.Cluster{Nodes: nodes}
+	dial := func(client.Config) (connect.Client, error) { return cluster, nil }
+	return Options{Options: connect.Options{Env: connect.Env{Connect: dial}, Timeout: time.Second}}
+}
+
+// planFor returns a plan for the cluster c with the history 5, whose node 2 has an address.
+func planFor(at core.Addr) *datadir.Recovery {
+	return &datadir.Recovery{
+		Origin: core.ClusterIDOf("c"), Former: core.History{ID: 5},
+		Members: []core.Member{{ID: 2, Addr: at}},
+	}
+}
+
+func TestSurvivorElsewhereMayRunOnlyAfterTheSamePlan(t *testing.T) {
+	const next = 6
+	for h, isAllowed := range map[core.History]bool{
+		{ID: 5}: false, {ID: next, After: 5}: true, {ID: 7, After: 5}: false,
+	} {
+		o := optionsWith(map[string]core.NodeStatus{"127.0.0.1:8102": {
+			Node: 2, Cluster: core.ClusterIDOf("c"), History: &h,
+			Groups: []core.GroupStatus{{Group: 1, Leader: 2}},
+		}})
+		plan := planFor(listener(t, true))
+		o.Confirm, plan.Next, plan.Nodes = "x", next, []datadir.RecoveredNode{{Node: 2}}
+		if _, err := o.search(t.Context(), plan); (err == nil) != isAllowed {
+			t.Errorf("with the history %+v: got %v", h, err)
+		}
+	}
+}
+
+func TestResumedRecoveryNeedsNoDestroyedButNoLostNodeMayRun(t *testing.T) {
+	for at, isAllowed := range map[core.Addr]bool{
+		listener(t, true): true, peer(t, tcp.Open, 2, "c"): false,
+	} {
+		o, plan := optionsWith(nil), planFor(at)
+		o.Confirm, plan.IsResumed, plan.Lost = "x", true, []core.NodeID{2}
+		if _, err := o.search(t.Context(), plan); (err == nil) != isAllowed {
+			t.Errorf("allowed %t: got %v", isAllowed, err)
 		}
 	}
 }

@@ -22,12 +22,26 @@ func TestStartOfACopyAvoidsTheClientPortOfTheOriginal(t *testing.T) {
 		{"10.0.0.1:8101", "10.0.0.1:9001", "plan with --addresses"},
 	} {
 		var b strings.Builder
-		plan := datadir.AllRecovery{IsCopy: true, Cluster: "staging", Nodes: []datadir.AllNode{
+		plan := datadir.Recovery{IsCopy: true, Cluster: "staging", Nodes: []datadir.RecoveredNode{
 			{Node: 1, Dir: "d", Addr: c.addr, Was: "10.0.0.1:9001", FormerAPI: c.api},
 		}}
-		allOutcome{AllRecovery: plan}.writeSteps(&b)
+		outcome{Recovery: plan}.writeSteps(&b)
 		if !strings.Contains(b.String(), c.want) {
 			t.Errorf("got %q, want %q", b.String(), c.want)
+		}
+	}
+}
+
+func TestSurvivorWithDiscoveryIsStartedAsUsual(t *testing.T) {
+	for _, hasDiscovery := range []bool{false, true} {
+		var b strings.Builder
+		outcome{Recovery: datadir.Recovery{
+			Nodes: []datadir.RecoveredNode{{Node: 1, Dir: "d", HasDiscovery: hasDiscovery}},
+			Lost:  []core.NodeID{2},
+		}}.writeSteps(&b)
+		steps := b.String()
+		if strings.Contains(steps, "--id") == hasDiscovery || !strings.Contains(steps, "out of the DNS") {
+			t.Errorf("with discovery %t: got\n%s", hasDiscovery, steps)
 		}
 	}
 }

@@ -17,6 +17,9 @@ import (
 	"github.com/tidelock-raft/tidelock/plugins/server"
 )
 
+// secondEra is the first term after a recovery.
+const secondEra = 1_000_000
+
 // snapshotForTest makes the directory of a node of three, with so many entries of the default
 // machine and of the machine orders.
 func snapshotForTest(t *testing.T, node core.NodeID, entries, orders int) string {
@@ -60,11 +63,11 @@ func snapshotsForTest(t *testing.T) []string {
 	}
 }
 
-// planAll returns a request with the code of its plan.
-func planAll(t *testing.T, paths ...string) AllRequest {
+// confirmed returns a request with the code of its plan.
+func confirmed(t *testing.T, paths ...string) RecoverRequest {
 	t.Helper()
-	r := AllRequest{Paths: paths, Addresses: map[core.NodeID]core.Addr{1: "new:1"}}
-	plan, err := RecoverAll(r)
+	r := RecoverRequest{Paths: paths, Addresses: map[core.NodeID]core.Addr{1: "new:1"}}
+	plan, err := Recover(r)
 	noError(t, err)
 	r.Confirm = plan.Confirm
 	return r
@@ -104,24 +107,24 @@ func checkCluster(t *testing.T, dirs []string) core.HistoryID {
 	return all[0].History
 }
 
-func TestRecoveryOfAllIsFinishedAfterACrashAtAnyStep(t *testing.T) {
+func TestRecoveryIsFinishedAfterACrashAtAnyStep(t *testing.T) {
 	crash, histories := errors.New("crash"), map[core.HistoryID]bool{}
 	for steps := 0; ; steps++ {
 		dirs, left := snapshotsForTest(t), steps
-		r := planAll(t, dirs...)
+		r := confirmed(t, dirs...)
 		r.beforeStep = func() error {
 			if left--; left < 0 {
 				return crash
 			}
 			return nil
 		}
-		_, err := RecoverAll(r)
+		_, err := Recover(r)
 		if err != nil && steps > 0 {
 			checkUnfinished(t, r, dirs, steps)
 		}
 		r.beforeStep = nil
 		if errors.Is(err, crash) {
-			_, err = RecoverAll(r)
+			_, err = Recover(r)
 		}
 		noError(t, err)
 		histories[checkCluster(t, dirs)] = true
@@ -135,27 +138,27 @@ func TestRecoveryOfAllIsFinishedAfterACrashAtAnyStep(t *testing.T) {
 }
 
 // checkUnfinished checks that nothing but the whole command uses a directory that has the plan.
-func checkUnfinished(t *testing.T, r AllRequest, dirs []string, steps int) {
+func checkUnfinished(t *testing.T, r RecoverRequest, dirs []string, steps int) {
 	t.Helper()
 	at := 2 * min(steps/3, 1) // the first to get the plan, or the last to lose it
 	_, startErr := server.Start(t.Context(), server.Config{
 		ID: core.NodeID(at + 1), Cluster: "c", Dir: dirs[at],
 	})
 	_, rejoinErr := Rejoin(dirs[at], nil)
-	_, planErr := RecoverAll(AllRequest{Paths: dirs})
+	_, planErr := Recover(RecoverRequest{Paths: dirs})
 	for _, err := range []error{startErr, rejoinErr, planErr} {
 		if !errors.Is(err, nodedir.ErrPending) || !strings.Contains(err.Error(), r.Confirm) {
 			t.Errorf("after %d steps: got %v", steps, err)
 		}
 	}
 	r.Paths, r.beforeStep = dirs[at:at+1], nil
-	if _, err := RecoverAll(r); !errors.Is(err, exit.ErrUsage) {
+	if _, err := Recover(r); !errors.Is(err, exit.ErrUsage) {
 		t.Errorf("one directory after %d steps: got %v", steps, err)
 	}
 }
 
-// describeAll returns the files with the descriptions of some directories.
-func describeAll(t *testing.T, dirs []string) (files []string) {
+// describeEach returns the files with the descriptions of some directories.
+func describeEach(t *testing.T, dirs []string) (files []string) {
 	for i, dir := range dirs {
 		d, err := Describe(dir, nil)
 		noError(t, err)
@@ -169,26 +172,26 @@ func TestEachHostCarriesOutTheSamePlan(t *testing.T) {
 	dirs := snapshotsForTest(t)
 	again := filepath.Join(t.TempDir(), "again")
 	noError(t, os.CopyFS(again, os.DirFS(dirs[0])))
-	files := describeAll(t, dirs)
-	r := planAll(t, files...)
+	files := describeEach(t, dirs)
+	r := confirmed(t, files...)
 	for _, dir := range slices.Concat(dirs, dirs[:1]) { // the last time changes nothing
 		r.Paths = append(slices.Clone(files), dir)
-		_, err := RecoverAll(r)
+		_, err := Recover(r)
 		noError(t, err)
 	}
 	checkCluster(t, dirs)
 	r.Paths = append(files, again)
-	if _, err := RecoverAll(r); !errors.Is(err, exit.ErrUsage) {
+	if _, err := Recover(r); !errors.Is(err, exit.ErrUsage) {
 		t.Errorf("another copy with the same descriptions: got %v", err)
 	}
 }
 
 func TestCopyContinuesNoHistory(t *testing.T) {
-	r := AllRequest{Paths: snapshotsForTest(t)[:1], Copy: "staging"}
-	plan, err := RecoverAll(r)
+	r := RecoverRequest{Paths: snapshotsForTest(t)[:1], Copy: "staging"}
+	plan, err := Recover(r)
 	noError(t, err)
 	r.Confirm = plan.Confirm
-	done, err := RecoverAll(r)
+	done, err := Recover(r)
 	noError(t, err)
 	owner, _ := nodedir.ReadIdentity(vfs.OS(), r.Paths[0])
 	replicas, _ := readReplicas(r.Paths[0])
@@ -198,17 +201,17 @@ func TestCopyContinuesNoHistory(t *testing.T) {
 	}
 }
 
-func TestRecoveryOfAllIsRefused(t *testing.T) {
+func TestRecoveryIsRefused(t *testing.T) {
 	dirs, other := snapshotsForTest(t), snapshotForTest(t, 3, 1, 1)
 	owner, _ := nodedir.ReadIdentity(vfs.OS(), other)
 	owner.History.ID++
 	noError(t, owner.Write(vfs.OS(), other))
-	stale := describeAll(t, dirs[:2])
-	describeAll(t, dirs[:1])
+	stale := describeEach(t, dirs[:2])
+	describeEach(t, dirs[:1])
 	text := filepath.Join(t.TempDir(), "text")
 	write(t, text, "{}")
 	type addresses = map[core.NodeID]core.Addr
-	for want, r := range map[string]AllRequest{
+	for want, r := range map[string]RecoverRequest{
 		"another directory of node 3":   {Paths: []string{dirs[2], other}},
 		"another description of node 1": {Paths: []string{stale[0], stale[0]}},
 		"a recovery lies between":       {Paths: []string{dirs[0], other}},
@@ -222,7 +225,7 @@ func TestRecoveryOfAllIsRefused(t *testing.T) {
 		"would both have old:2":         {Paths: dirs, Addresses: addresses{1: "old:2"}},
 		"does not match":                {Paths: dirs, Confirm: "00000000"},
 	} {
-		_, err := RecoverAll(r)
+		_, err := Recover(r)
 		if !errors.Is(err, exit.ErrUsage) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}

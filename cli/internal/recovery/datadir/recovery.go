@@ -3,11 +3,9 @@ package datadir
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"reflect"
 	"slices"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
@@ -17,50 +15,53 @@ import (
 	"github.com/tidelock-raft/tidelock/transport/api/diagnose"
 )
 
-// AllRequest asks for a cluster that is made of the data directories of one, which may be copies
-// from different times.
-type AllRequest struct {
+// RecoverRequest asks for a cluster that is made of the data directories of one. Some may be lost,
+// and the others may be copies from different times.
+type RecoverRequest struct {
 	Paths     []string                  // data directories, and files with a Description
 	Addresses map[core.NodeID]core.Addr // the new addresses for peers; others stay
 	Copy      string                    // the name of a copy; empty: the original is replaced
-	Confirm   string                    // AllRecovery.Confirm of the plan; empty: only plan
+	Confirm   string                    // Recovery.Confirm of the plan; empty: only plan
 	Stores    Stores
 
-	// Check is called before the first change, and for a plan. Its error ends the recovery. Nil: no
-	// check.
-	Check func(*AllRecovery) error
+	// Check is called before any change, and for a plan. Its error ends the recovery. Nil: no check.
+	Check func(*Recovery) error
 
 	// beforeStep is called before each change of a directory. Its error stands for a crash.
 	beforeStep func() error
 }
 
-// AllRecovery is the plan of RecoverAll, or its result.
-type AllRecovery struct {
-	Done     bool          `json:"done"`
-	Confirm  string        `json:"confirm"` // changes with the directories and the request
-	Cluster  string        `json:"cluster"`
-	IsCopy   bool          `json:"copy"`
-	History  core.History  `json:"history,omitzero"` // the new one; zero until it is Done
-	Nodes    []AllNode     `json:"nodes"`            // ascending
-	Lost     []core.NodeID `json:"lost"`             // members without a directory, which are removed
-	Machines []AllMachine  `json:"machines"`         // the default one first
-	Missing  []string      `json:"missing"`          // machines that no directory has a log of
+// Recovery is the plan of Recover, or its result.
+type Recovery struct {
+	Done     bool               `json:"done"`
+	Confirm  string             `json:"confirm"` // changes with the directories and the request
+	Cluster  string             `json:"cluster"`
+	IsCopy   bool               `json:"copy"`
+	History  core.History       `json:"history,omitzero"` // the new one; zero until it is Done
+	Nodes    []RecoveredNode    `json:"nodes"`            // ascending
+	Lost     []core.NodeID      `json:"lost"`             // removed members, without a directory
+	Machines []RecoveredMachine `json:"machines"`         // the default one first
+	Missing  []string           `json:"missing"`          // machines that no directory has a log of
+
+	// Damaged lists the replicas that cannot be read, and that the recovery does without.
+	Damaged []DamagedReplica `json:"damaged,omitempty"`
 
 	// Level is the new feature level; zero: it stays.
 	Level core.FeatureLevel `json:"feature_level,omitzero"`
 
-	// Reaches are as in Recovery.
+	// Reaches compare the logs with the archive, which is not read yet. Only a plan has them.
 	Reaches []diagnose.ArchiveReach `json:"-"`
 
-	// For AllRequest.Check: the original cluster, and whether other hosts carry out the plan too.
-	Origin   core.ClusterID `json:"-"`
-	Former   core.HistoryID `json:"-"`
-	Members  []core.Member  `json:"-"`
-	IsSpread bool           `json:"-"`
+	// For RecoverRequest.Check.
+	Origin    core.ClusterID `json:"-"` // the original cluster
+	Former    core.History   `json:"-"` // its history
+	Members   []core.Member  `json:"-"` // its members
+	Next      core.HistoryID `json:"-"` // the new history, if other hosts carry out the plan too
+	IsResumed bool           `json:"-"` // an earlier attempt was confirmed
 }
 
-// AllNode is a node of the new cluster.
-type AllNode struct {
+// RecoveredNode is a node of the new cluster.
+type RecoveredNode struct {
 	Node core.NodeID `json:"node"`
 	Dir  string      `json:"dir,omitempty"` // empty: on another host
 	Addr core.Addr   `json:"addr"`
@@ -68,10 +69,14 @@ type AllNode struct {
 
 	// FormerAPI is the address for clients that the node had; empty: unknown.
 	FormerAPI string `json:"former_api,omitempty"`
+
+	// HasDiscovery says that Dir is in the data path of a node with discovery. A directory that is
+	// not may have been moved out of it.
+	HasDiscovery bool `json:"-"`
 }
 
-// AllMachine says what becomes of the replicas of a machine.
-type AllMachine struct {
+// RecoveredMachine says what becomes of the replicas of a machine.
+type RecoveredMachine struct {
 	Name  string        `json:"name"`
 	Last  core.Position `json:"last"`    // the newest entry, with which it continues
 	Time  int64         `json:"time_ns"` // of that entry
@@ -80,6 +85,17 @@ type AllMachine struct {
 
 	// Differs are those of Aside whose logs are known to have entries that the kept one lacks.
 	Differs []core.NodeID `json:"differs,omitempty"`
+	// Uncompared are those of Aside whose logs may have such entries, because the kept log is on
+	// another host, or is compacted beyond their end. Only a plan has them.
+	Uncompared []core.NodeID `json:"uncompared,omitempty"`
+
+	group core.GroupID
+}
+
+// DamagedReplica is a replica whose log or snapshot is damaged.
+type DamagedReplica struct {
+	Machine string      `json:"machine"`
+	Node    core.NodeID `json:"node"`
 }
 
 // localDir is a locked data directory of this host.
@@ -90,20 +106,20 @@ type localDir struct {
 	isDone  bool // the confirmed plan has been carried out here
 }
 
-// allRecovery is a run of RecoverAll.
-type allRecovery struct {
-	AllRequest
+// recovery is a run of Recover.
+type recovery struct {
+	RecoverRequest
 	dirs  []*localDir
 	files []Description
 	locks []io.Closer
 }
 
-// RecoverAll plans a cluster of existing directories and, with AllRequest.Confirm, carries that out
-// on those of this host. Each machine continues with its newest log, under a new history. Older
+// Recover plans a cluster of existing directories and, with RecoverRequest.Confirm, carries that
+// out on those of this host. Each machine continues with its newest log, under a new history. Older
 // logs are set aside, and their nodes fetch the state. After an error or a crash, the nodes do not
 // start until the same request has been repeated. Errors: exit.ErrUsage, core.ErrCorrupt.
-func RecoverAll(r AllRequest) (done AllRecovery, err error) {
-	v := &allRecovery{AllRequest: r}
+func Recover(r RecoverRequest) (done Recovery, err error) {
+	v := &recovery{RecoverRequest: r}
 	defer func() { err = closeAll(err, v.locks...) }()
 	if err := v.open(); err != nil {
 		return done, err
@@ -115,18 +131,19 @@ func RecoverAll(r AllRequest) (done AllRecovery, err error) {
 	if err != nil {
 		return done, err
 	}
-	p, err := newAllPlan(input)
+	p, err := newRecoveryPlan(input)
 	if err != nil {
 		return done, err
 	}
 	done = p.result(v.dirs)
+	done.IsResumed = isResumed
 	switch {
 	case r.Confirm != "" && r.Confirm != done.Confirm:
 		return done, exit.Usagef("--confirm %s does not match the current plan, %s: review it with "+
 			"--plan", r.Confirm, done.Confirm)
 	case r.Confirm != "" && len(v.dirs) == 0:
 		return done, exit.Usagef("only descriptions are given: add the data directory of this host")
-	case r.Check != nil && !isResumed:
+	case r.Check != nil:
 		err = r.Check(&done)
 	}
 	if err != nil {
@@ -134,7 +151,7 @@ func RecoverAll(r AllRequest) (done AllRecovery, err error) {
 	}
 	if r.Confirm == "" {
 		done.Reaches = p.reaches(v.dirs)
-		return done, nil
+		return done, v.compareAside(p, done.Machines)
 	}
 	if err = v.carryOut(p); err == nil {
 		done.Done, done.History = true, p.groups[0].history
@@ -143,7 +160,7 @@ func RecoverAll(r AllRequest) (done AllRecovery, err error) {
 }
 
 // open locks the directories, and reads the files.
-func (v *allRecovery) open() error {
+func (v *recovery) open() error {
 	for _, path := range v.Paths {
 		if info, err := os.Stat(path); err != nil || !info.IsDir() {
 			d, err := readDescription(path)
@@ -162,7 +179,7 @@ func (v *allRecovery) open() error {
 	return nil
 }
 
-func (v *allRecovery) openDir(path string) (err error) {
+func (v *recovery) openDir(path string) (err error) {
 	d := &localDir{path: path}
 	if d.owner, err = readPresentOwner(nodedir.Corrected(vfs.OS()), path); err != nil {
 		return err
@@ -189,7 +206,7 @@ func (v *allRecovery) openDir(path string) (err error) {
 }
 
 // dirOf returns the directory of a node on this host, or nil.
-func (v *allRecovery) dirOf(id core.NodeID) *localDir {
+func (v *recovery) dirOf(id core.NodeID) *localDir {
 	if at := slices.IndexFunc(v.dirs, func(d *localDir) bool { return d.owner.Node == id }); at >= 0 {
 		return v.dirs[at]
 	}
@@ -198,11 +215,11 @@ func (v *allRecovery) dirOf(id core.NodeID) *localDir {
 
 // input returns what the plan follows from: that of an earlier attempt, if there was one. It checks
 // that the directories which are not changed yet are as it describes them.
-func (v *allRecovery) input() (in allInput, isResumed bool, err error) {
-	in = allInput{Nodes: v.files, Addresses: v.Addresses, Copy: v.Copy}
+func (v *recovery) input() (in planInput, isResumed bool, err error) {
+	in = planInput{Nodes: v.files, Addresses: v.Addresses, Copy: v.Copy}
 	at := slices.IndexFunc(v.dirs, func(d *localDir) bool { return d.pending.Confirm != "" })
 	if isResumed = at >= 0; isResumed {
-		in = allInput{}
+		in = planInput{}
 		if err := json.Unmarshal(v.dirs[at].pending.Plan, &in); err != nil {
 			return in, true, nodedir.Corrupt(fmt.Errorf("%s: read the plan: %w", v.dirs[at].path, err))
 		}
@@ -227,26 +244,21 @@ func (v *allRecovery) input() (in allInput, isResumed bool, err error) {
 }
 
 // include adds the description of a locked directory, or compares it with the one that is given.
-func (in *allInput) include(dir string, stores Stores) error {
-	isLocked := func(vfs.FS, string) (io.Closer, error) { return io.NopCloser(nil), nil }
-	data, err := open(isLocked, dir, "", stores)
-	if err != nil {
-		return err
-	}
-	now, err := data.describe(dir)
+func (in *planInput) include(dir string, stores Stores) error {
+	now, err := describe(dir, stores)
 	if in.isSpread() && err == nil {
 		now.Mark, err = readMark(dir)
 	}
-	if err = errors.Join(err, data.Close()); err != nil {
+	if err != nil {
 		return err
 	}
 	switch at := slices.IndexFunc(in.Nodes, func(d Description) bool { return d.Node == now.Node }); {
 	case in.isSpread() && now.Mark == "":
-		return exit.Usagef("other hosts need a description of %s, too: run tidelock recover --all DIR "+
+		return exit.Usagef("other hosts need a description of %s, too: run tidelock recover DIR "+
 			"--describe for it", dir)
 	case at < 0:
 		in.Nodes = append(in.Nodes, now)
-	case !reflect.DeepEqual(in.Nodes[at], now):
+	case !in.Nodes[at].equal(now):
 		return exit.Usagef("%s is not as the description of node %d says: it is another copy, was "+
 			"described again, or its node has run since", dir, now.Node)
 	}
