@@ -180,7 +180,7 @@ func TestTwoFormsOfACommandPrintTheSame(t *testing.T) {
 }
 
 func TestCommandsThatWriteToAStoreHaveItsFlags(t *testing.T) {
-	for _, name := range []string{"migrate-store", "rejoin", "recover", "restore"} {
+	for _, name := range []string{"rejoin", "recover", "restore"} {
 		flags := namesOf(command(program.Streams{}).Command(name).Flags)
 		if !slices.Contains(flags, "config") || !slices.Contains(flags, "store.wal.segment") {
 			t.Errorf("%s has only the flags %v", name, flags)

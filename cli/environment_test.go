@@ -57,7 +57,7 @@ func TestPlanVariableStopsWhatWritesWithoutAPlan(t *testing.T) {
 		"accept-replay", "access disable", "access enable", "access recover", "batch", "bench",
 		"bench check", "call", "calls answer", "calls drop", "calls resume", "calls retry",
 		"cluster admit", "context remove", "del", "lock", "machine create", "machine drop",
-		"machine restore", "machine set", "migrate-store", "node init", "put", "rejoin", "role grant",
+		"machine restore", "machine set", "node init", "put", "rejoin", "role grant",
 		"role revoke", "script cancel", "timers drop", "timers retry", "timers skip",
 		"timezones update", "token create", "token revoke", "txn", "user add", "user password",
 		"user quota", "user remove",
@@ -79,7 +79,7 @@ func TestPlanVariableStopsWhatWritesWithoutAPlan(t *testing.T) {
 		"raft-client script show": true, "tidelock client script show": true,
 		"tidelock log undo --confirm": false, "tidelock log purge --confirm": false,
 		"tidelock calls drop --pending": true, "tidelock calls drop --pending --confirm": false,
-		"tidelock export --force": false, "tidelock migrate-store --check": true,
+		"tidelock export --force":      false,
 		"tidelock dev --endpoints a:1": false, "tidelock recover --confirm a": false,
 		"tidelock cluster recover --confirm a": false, "tidelock cluster drain --cancel": false,
 	} {

@@ -55,7 +55,7 @@ func TestOwnBinaryIsTheProgramOfItsName(t *testing.T) {
 		"raft-node node config check --id 1":   "OK nodes=1",
 		"raft-node --id 1 node config check":   "OK nodes=1",
 		"raft-node cluster status --help":      "cluster status - ",
-		"raft-node migrate-store":              "--from must be STORE:DIR",
+		"raft-node rejoin":                     "want DIR",
 		"raft-client client get --help":        "client get - ",
 		"raft-client node config check --id 1": "OK nodes=1",
 	} {

@@ -10,7 +10,7 @@ type DiskUsage struct {
 	Log       FileTotal `json:"log"` // all files of the store
 	Snapshots FileTotal `json:"snapshots"`
 	Uploads   FileTotal `json:"uploads"`   // backups that are being restored
-	SetAside  FileTotal `json:"set_aside"` // by rejoin, recover and migrate-store, or renamed
+	SetAside  FileTotal `json:"set_aside"` // by rejoin and recover, and unused stores
 	Rest      FileTotal `json:"rest"`      // the reserve and the records of the node
 
 	// ReusableBytes is the part of Log that is free, but only for entries. A start frees it.

@@ -15,8 +15,9 @@ import (
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// StoreMark ends the name of an empty file by which migrate-store says that the directory without
-// that suffix is an old log. By it, a node reports that log even if its binary lacks the store.
+// StoreMark ends the name of an empty file by which earlier versions say that the directory
+// without that suffix is an old log. By it, a node reports that log even if its binary lacks the
+// store.
 const StoreMark = ".store"
 
 // UploadsName is the directory of the backups that are being restored, in a data directory.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -67,8 +68,8 @@ type Identity struct {
 	// it, and drop it when they write the file.
 	PeerTLS Coverage `json:"peer_tls,omitzero"`
 
-	// MovedTo is STORE:DIR, with an absolute path, if migrate-store has moved the node there. No node
-	// starts on this directory then. Earlier versions ignore it.
+	// MovedTo is STORE:DIR, with an absolute path, if a version up to 0.10 has moved the node there.
+	// No node starts on this directory then; see CheckNotMoved.
 	MovedTo string `json:"moved_to,omitempty"`
 }
 
@@ -121,14 +122,40 @@ func ReadIdentity(fsys vfs.FS, dir string) (found Identity, err error) {
 }
 
 // CheckNotMoved returns an error with the next step if the node has left dir, whose identity is i.
+//
+// A move has marked its target, then its source, and then cleared the mark of the target. If it
+// has ended in between, two equal directories name each other, and either may be used. The caller
+// then writes the identity without MovedTo, so that the other one stays refused.
 func (i Identity) CheckNotMoved(dir string) error {
-	if i.MovedTo == "" {
+	if i.MovedTo == "" || i.isHalfMoved(dir) {
 		return nil
 	}
 	store, target, _ := strings.Cut(i.MovedTo, ":")
 	return fmt.Errorf("%s is no longer in use: node %d was moved, and starts with --store %s --data "+
-		"%s. To move it back: tidelock migrate-store --from %s --to %s", dir, i.Node,
-		quote.Shell(store), quote.Shell(target), quote.Shell(i.MovedTo), quote.Shell(i.Store+":"+dir))
+		"%s", dir, i.Node, quote.Shell(store), quote.Shell(target))
+}
+
+// isHalfMoved reports whether the directory in MovedTo names dir in turn, and neither has run since
+// one was copied from the other.
+func (i Identity) isHalfMoved(dir string) bool {
+	fsys := Corrected(vfs.OS())
+	_, target, _ := strings.Cut(i.MovedTo, ":")
+	other, err := ReadIdentity(fsys, target)
+	_, back, _ := strings.Cut(other.MovedTo, ":")
+	own, ownErr := ReadRuns(fsys, dir)
+	others, othersErr := ReadRuns(fsys, target)
+	if errors.Join(err, ownErr, othersErr) != nil {
+		return false
+	}
+	other.Store, other.MovedTo = i.Store, i.MovedTo
+	return other == i && own.Last == others.Last && isSame(back, dir) && !isSame(target, dir)
+}
+
+// isSame reports whether two paths lead to one file.
+func isSame(a, b string) bool {
+	first, err := os.Stat(a)
+	second, secondErr := os.Stat(b)
+	return err == nil && secondErr == nil && os.SameFile(first, second)
 }
 
 // Write makes the identity of a data directory durable.

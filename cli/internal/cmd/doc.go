@@ -28,7 +28,6 @@
 //	importer         import
 //	kv               put, get, del, keys, txn, lock
 //	links            the programs raft-node and raft-client
-//	migratestore     migrate-store
 //	pending          timers, calls, timezones
 //	repair           diag, ready, wal, rejoin, accept-replay
 //	try              check, test, run, profile

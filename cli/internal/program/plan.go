@@ -45,8 +45,6 @@ func writes(name string, c *cli.Context) bool {
 		return c.Bool("cancel")
 	case "export", "cluster snapshot save", "context add":
 		return c.Bool("force")
-	case "migrate-store":
-		return !c.Bool("check")
 	case "dev":
 		return Said(c, "endpoints") || Said(c, "context")
 	}

@@ -124,7 +124,7 @@ func (f *Finding) adviseOnAside(id core.NodeID, u *core.DiskUsage) {
 		s.Command = append(s.Command, cmp.Or(u.Dir, "DIR")+"/"+name)
 	}
 	f.adviseLoss(when(ifChosen, s.Nodes, "you no longer need the files that rejoin, recover or "+
-		"migrate-store has set aside"), Loss{Nodes: s.Nodes}, withListing(s)...)
+		"a change of the store has set aside"), Loss{Nodes: s.Nodes}, withListing(s)...)
 }
 
 // withListing returns a step of actDeleteAside, after one that shows its files.

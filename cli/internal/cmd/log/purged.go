@@ -117,8 +117,8 @@ func (p purged) printRest(w io.Writer) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(aside)) {
-		fmt.Fprintf(w, "warning: node %d has files that rejoin, recover or migrate-store has set aside, "+
-			"or a renamed store in its data directory; they stay until you delete them\n", id)
+		fmt.Fprintf(w, "warning: node %d has files that rejoin or recover has set aside, "+
+			"or an unused store in its data directory; they stay until you delete them\n", id)
 	}
 }
 

@@ -17,18 +17,10 @@ func (s *site) swapStore(h *computer, store string) {
 	h.run("test -d %s/%s -a ! -e %[1]s/wal", h.data(), store).ok()
 }
 
-// storeJob gives two nodes other stores than the rest, one of them by migrate-store.
+// storeJob gives two nodes other stores than the rest.
 func storeJob(s *site) {
 	s.swapStore(s.voter, "bbolt")
-	h := s.founder
-	h.stop()
-	h.flags = h.run("tidelock migrate-store --from wal:%s --to pebble:%[1]s", h.data()).
-		find(`^OK .*Start the node with (--store \w+)`)
-	h.start()
-	h.awaitProbe("readyz")
-	s.awaitHealth()
-	h.run("rm -r %s/wal", h.data()).ok()
-	h.restart()
+	s.swapStore(s.founder, "pebble")
 	s.awaitNoFinding()
 }
 

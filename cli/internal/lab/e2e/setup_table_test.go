@@ -182,7 +182,6 @@ var commandJobs = map[string]coverage{
 	"machine restore":          {job: "machine-restore"},
 	"machine set":              {job: "machines"},
 	"man":                      noCluster,
-	"migrate-store":            {job: "store"},
 	"new":                      noCluster,
 	"node":                     {job: "deploy"},
 	"node config":              aGroup,

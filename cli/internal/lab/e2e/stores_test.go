@@ -48,50 +48,6 @@ func TestEveryStoreSurvivesKills(t *testing.T) {
 	}
 }
 
-// TestMigrateStoreNodeByNode moves the nodes of a cluster from wal to pebble, one at a time while
-// the others serve, and one of them on to bbolt in another directory.
-func TestMigrateStoreNodeByNode(t *testing.T) {
-	c := storeCluster(t, "wal")
-	c.Client(t, "put", "x", "1").Want(t, exit.OK, "OK leader=")
-	one := c.Node(1)
-	wal, pebble := "wal:"+one.Dir, "pebble:"+one.Dir
-	tool := func(words ...string) *Process {
-		return programs.Start(t, c.Dir, "tidelock", append([]string{"migrate-store"}, words...)...)
-	}
-	check(t, tool("--from", wal, "--to", pebble), exit.Usage, "stop the node first")
-	for _, n := range c.Nodes() {
-		n.Stop(t)
-		move := []string{"--from", "wal:" + n.Dir, "--to", "pebble:" + n.Dir}
-		before := contents(t, filepath.Join(n.Dir, "wal"))
-		check(t, tool(append(move, "--check")...), exit.OK, "OK groups: 1, ")
-		check(t, tool(move...), exit.OK, "moved from wal:")
-		check(t, tool(append(move, "--check")...), exit.OK, "OK groups: 1, ")
-		if after := contents(t, filepath.Join(n.Dir, "wal")); after != before {
-			t.Error("the log that was moved has changed")
-		}
-		check(t, n.Launch(t), exit.Usage, "To start as before, set --store to pebble")
-		n.Restart(t, "--store", "pebble")
-		c.Leader(t)
-		c.Client(t, "put", "y", "2").Want(t, exit.OK, "OK leader=")
-	}
-	c.Settled(t, 3)
-	one.Stop(t)
-	check(t, tool("--from", pebble, "--to", wal), exit.Usage, "is not empty")
-	moved := filepath.Join(c.Dir, "elsewhere")
-	check(t, tool("--from", pebble, "--to", "bbolt:"+moved), exit.OK, "--data "+moved)
-	check(t, one.Launch(t), exit.Usage, "migrate-store --from bbolt:"+moved+" --to "+pebble)
-	check(t, tool("--from", "bbolt:"+moved, "--to", pebble), exit.OK, "--data "+one.Dir)
-	one.Restart(t, "--store", "pebble")
-	one.Stop(t)
-	check(t, tool("--from", pebble, "--to", "bbolt:"+moved), exit.Usage, "is out of date")
-	moved += "-again"
-	check(t, tool("--from", pebble, "--to", "bbolt:"+moved), exit.OK, "--data "+moved)
-	one.Restart(t, "--store", "bbolt", "--data", moved)
-	c.Client(t, "put", "z", "3").Want(t, exit.OK, "OK leader=")
-	c.Settled(t, 3)
-	c.Client(t, "get", "x", "--read", "stale", "--target", "1").Want(t, exit.OK, "1\n")
-}
-
 // contents returns the names and contents of all files below a directory.
 func contents(t *testing.T, dir string) string {
 	t.Helper()

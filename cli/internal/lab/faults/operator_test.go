@@ -27,7 +27,7 @@ var notDrawn = map[string][]string{
 	"it needs an overdue schedule; the tests of scripts append its entry":  {"timers skip"},
 	"it is a revocation like user remove and role revoke, which are drawn": {"token revoke"},
 	"it works on the directories of stopped nodes, so no load or fault can meet it": {
-		"accept-replay", "migrate-store", "access recover",
+		"accept-replay", "access recover",
 	},
 	"it only reads": {
 		"get", "query", "describe", "watch", "keys", "export", "status", "log", "script show",

@@ -91,8 +91,13 @@ func TestOnlyTheAdvisedCommandRemovesWhatIsSetAside(t *testing.T) {
 		f.Pass(5 * time.Second)
 		h.Stop()
 		store = "bbolt"
-		from, to := datadir.Place{Store: "wal", Dir: h.Dir()}, datadir.Place{Store: store, Dir: h.Dir()}
-		must(datadir.Migrate(t.Context(), from, to, nil, false, nil))
+		old := filepath.Join(f.Dir, "old")
+		f.Check(os.CopyFS(old, os.DirFS(filepath.Join(h.Dir(), "wal"))))
+		h.Start()
+		h.Stop()
+		// Earlier versions have kept the former store, and marked it.
+		f.Check(os.Rename(old, filepath.Join(h.Dir(), "wal")))
+		f.Check(os.WriteFile(filepath.Join(h.Dir(), "wal"+nodedir.StoreMark), nil, 0o600))
 		h.Start()
 		f.Pass(5 * time.Second)
 		if len(f.passingFiles(h)) == 0 {

@@ -13,30 +13,23 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
-	"github.com/tidelock-raft/tidelock/cli/internal/program/progress"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/persist/nodedir"
-	"github.com/tidelock-raft/tidelock/persist/snapfile"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
-// copied returns the directory of the copy of a store.
-func (m *migration) copied(store string) string {
-	return filepath.Join(m.scratch, store+copySuffix)
-}
+// newSuffix ends the name of a directory until it is complete.
+const newSuffix = ".new"
 
 // openCopy copies the files of a store at path, and opens the copy: opening a store may write to
 // it.
-func (m *migration) openCopy(ctx context.Context, store, path string) (core.Store, error) {
-	dir := m.copied(store)
-	if err := os.RemoveAll(dir); err != nil {
-		return nil, fmt.Errorf("remove the files of an earlier attempt: %w", err)
-	}
-	m.meter.Step("copying "+path, 0, progress.Bytes)
+func (d *Data) openCopy(
+	ctx context.Context, owner nodedir.Identity, path string,
+) (core.Store, error) {
+	dir := filepath.Join(d.scratch, owner.Store+".copy")
 	err := fs.WalkDir(dataFS{os.DirFS(path)}, ".", func(name string, e fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -46,12 +39,12 @@ func (m *migration) openCopy(ctx context.Context, store, path string) (core.Stor
 		case !e.Type().IsRegular():
 			return &fs.PathError{Op: "open", Path: name, Err: fs.ErrInvalid}
 		}
-		return m.copySparse(ctx, filepath.Join(dir, name), filepath.Join(path, name))
+		return copySparse(ctx, filepath.Join(dir, name), filepath.Join(path, name))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("copy %s: %w", path, err)
 	}
-	opened, err := m.stores.open(m.owner, store, dir)
+	opened, err := d.stores.open(owner, owner.Store, dir)
 	if err != nil {
 		return nil, &originalError{nodedir.Damaged(err, path), dir, path}
 	}
@@ -64,7 +57,7 @@ const (
 )
 
 // copySparse copies a file, and leaves holes in place of its holes and its blocks of zeros.
-func (m *migration) copySparse(ctx context.Context, to, from string) (err error) {
+func copySparse(ctx context.Context, to, from string) (err error) {
 	in, err := os.Open(from)
 	if err != nil {
 		return err
@@ -88,7 +81,6 @@ func (m *migration) copySparse(ctx context.Context, to, from string) (err error)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		m.meter.Add(int64(len(block)))
 	}
 	return out.Truncate(size)
 }
@@ -132,8 +124,8 @@ func (d dataFS) ReadDir(name string) ([]fs.DirEntry, error) {
 }
 
 // checkEmpty checks that a directory is missing or empty; see firstFile. Errors: exit.ErrUsage.
-func checkEmpty(dir string, except ...string) error {
-	name, err := firstFile(dir, except...)
+func checkEmpty(dir string) error {
+	name, err := firstFile(dir)
 	if err != nil {
 		return fmt.Errorf("read the target: %w", err)
 	}
@@ -145,59 +137,30 @@ func checkEmpty(dir string, except ...string) error {
 }
 
 // firstFile returns the name of a file, or of a directory with files, in a directory. It ignores
-// the lock, the paths in except, and files that the system creates by itself (see
-// vfs.IsIncidental).
-func firstFile(dir string, except ...string) (name string, err error) {
+// the lock, and files that the system creates by itself (see vfs.IsIncidental).
+func firstFile(dir string) (name string, err error) {
 	found, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
 	for _, f := range found {
 		path := filepath.Join(dir, f.Name())
-		if f.Name() == "lock" || vfs.IsIncidental(f.Name()) || slices.Contains(except, path) {
+		if f.Name() == "lock" || vfs.IsIncidental(f.Name()) {
 			continue
 		}
 		if !f.IsDir() {
 			return f.Name(), nil
 		}
-		if inner, err := firstFile(path, except...); err != nil || inner != "" {
+		if inner, err := firstFile(path); err != nil || inner != "" {
 			return f.Name(), err
 		}
 	}
 	return "", nil
 }
 
-// copySnapshots copies the bodies of all snapshots, and reads back those that the log refers to.
-func (m *migration) copySnapshots(src core.Store) error {
-	from, to := nodedir.Snapshots(m.from.Dir), nodedir.Snapshots(m.to.Dir)
-	names, err := m.fs.List(from)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := m.fs.MkdirAll(to); err != nil {
-		return err
-	}
-	m.meter.Step("copying snapshots", 0, progress.Bytes)
-	for _, name := range names {
-		if strings.HasSuffix(name, ".tmp") {
-			continue
-		}
-		if err := m.copyFile(filepath.Join(to, name), filepath.Join(from, name)); err != nil {
-			return err
-		}
-	}
-	if err := m.fs.SyncDir(to); err != nil {
-		return err
-	}
-	snapshots, err := snapfile.Open(m.fs, to)
-	if err != nil {
-		return err
-	}
-	return checkSnapshots(snapshots, src)
-}
-
-func (m *migration) copyFile(to, from string) error {
-	in, err := m.fs.Open(from)
+// copyFile copies a file, and syncs the copy.
+func copyFile(to, from string) error {
+	in, err := vfs.OS().Open(from)
 	if err != nil {
 		return err
 	}
@@ -206,44 +169,13 @@ func (m *migration) copyFile(to, from string) error {
 	if err != nil {
 		return err
 	}
-	out, err := m.fs.Create(to)
+	out, err := vfs.OS().Create(to)
 	if err != nil {
 		return err
 	}
-	metered := io.TeeReader(io.NewSectionReader(in, 0, size), m.meter)
-	_, err = io.Copy(io.NewOffsetWriter(out, 0), metered)
+	_, err = io.Copy(io.NewOffsetWriter(out, 0), io.NewSectionReader(in, 0, size))
 	if err == nil {
 		err = out.Sync()
 	}
 	return errors.Join(err, out.Close())
-}
-
-// checkSnapshots reads the snapshots that the logs in src refer to.
-func checkSnapshots(snapshots core.Snapshots, src core.Store) error {
-	groups, err := src.Groups()
-	if err != nil {
-		return err
-	}
-	for _, g := range groups {
-		st, err := src.State(g)
-		if err != nil {
-			return err
-		}
-		if st.Snapshot.Size == 0 {
-			continue
-		}
-		body, err := snapshots.Open(g, st.Snapshot.Position)
-		if err != nil {
-			return fmt.Errorf("group %d: %w", g, err)
-		}
-		_, err = io.Copy(io.Discard, io.NewSectionReader(body, 0, body.Size()))
-		if err == nil && body.Checksum() != st.Snapshot.Checksum {
-			err = fmt.Errorf("snapshot of group %d: %w: checksum %x, want %x", g, core.ErrCorrupt,
-				body.Checksum(), st.Snapshot.Checksum)
-		}
-		if err = closeAll(err, body); err != nil {
-			return err
-		}
-	}
-	return nil
 }

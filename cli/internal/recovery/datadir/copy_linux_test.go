@@ -19,8 +19,7 @@ func TestCopyHasTheBytesOfAFileButNoSpaceForItsZeros(t *testing.T) {
 	if err := errors.Join(file.Truncate(size), file.Close()); err != nil {
 		t.Fatal(err)
 	}
-	var m migration
-	if err := m.copySparse(t.Context(), to, from); err != nil {
+	if err := copySparse(t.Context(), to, from); err != nil {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(must(os.ReadFile(to)), must(os.ReadFile(from))) {
@@ -31,7 +30,7 @@ func TestCopyHasTheBytesOfAFileButNoSpaceForItsZeros(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := m.copySparse(ctx, to+"2", from); !errors.Is(err, context.Canceled) {
+	if err := copySparse(ctx, to+"2", from); !errors.Is(err, context.Canceled) {
 		t.Errorf("after an interruption: got %v, want %v", err, context.Canceled)
 	}
 }

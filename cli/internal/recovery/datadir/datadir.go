@@ -1,5 +1,5 @@
 // Package datadir reads and changes the data directories of stopped nodes, for the commands that
-// inspect, migrate, restore, recover and rejoin them.
+// inspect, restore, recover and rejoin them.
 //
 // The running node is in plugins/server. persist/nodedir has the files that both use.
 package datadir
@@ -80,7 +80,7 @@ func openOn(
 		err = d.checkPresent(dir, owner)
 	} else if errors.Is(err, fs.ErrNotExist) {
 		err = cmp.Or(checkLost(fsys, dir, owner), err)
-		if !nodedir.IsDirectory(Place{owner.Store, dir}.path()) {
+		if !nodedir.IsDirectory(filepath.Join(dir, owner.Store)) {
 			err = noLogError{err}
 		}
 	}
@@ -107,6 +107,7 @@ func readPresentOwner(fsys vfs.FS, dir string) (nodedir.Identity, error) {
 	if moved := owner.CheckNotMoved(dir); err == nil && moved != nil {
 		err = exit.Mark(moved, exit.ErrUsage)
 	}
+	owner.MovedTo = "" // see CheckNotMoved
 	return owner, err
 }
 
@@ -174,10 +175,9 @@ func (d *Data) openStore(
 	if d.scratch, err = os.MkdirTemp("", copyPattern(dir)); err != nil {
 		return fmt.Errorf("make a directory for a copy: %w", err)
 	}
-	m := migration{owner: owner, scratch: d.scratch, stores: d.stores}
-	path := Place{owner.Store, dir}.path() + suffix
-	if d.Store, err = m.openCopy(ctx, owner.Store, path); err != nil {
-		return fmt.Errorf("open %v: %w", Place{owner.Store, dir}, err)
+	path := filepath.Join(dir, owner.Store) + suffix
+	if d.Store, err = d.openCopy(ctx, owner, path); err != nil {
+		return fmt.Errorf("open %s:%s: %w", owner.Store, dir, err)
 	}
 	if own, ok := d.Store.(core.SnapshotStore); ok {
 		d.Snapshots = own

@@ -63,12 +63,3 @@ func AcceptReplay(dir, machine string) (done Accepted, err error) {
 	}
 	return done, err
 }
-
-// copyDigests copies the digests to another data directory. Without them, the node only warns.
-func (m *migration) copyDigests() error {
-	list, err := nodedir.ReadDigests(m.fs, m.from.Dir)
-	if err != nil {
-		return nil
-	}
-	return nodedir.WriteDigests(m.fs, m.to.Dir, list)
-}

@@ -51,13 +51,13 @@ func (p *recoveryPlan) copyStore(d *localDir) error {
 	if !slices.ContainsFunc(p.groups, losesLog) {
 		return nil
 	}
-	path := Place{d.owner.Store, d.path}.path()
+	path := filepath.Join(d.path, d.owner.Store)
 	return copyOnce(path+asideSuffix+p.code, path)
 }
 
 // writeLogs extends the logs that continue, and removes the others.
 func (p *recoveryPlan) writeLogs(d *localDir, stores Stores) error {
-	store, err := stores.open(d.owner, d.owner.Store, Place{d.owner.Store, d.path}.path())
+	store, err := stores.open(d.owner, d.owner.Store, filepath.Join(d.path, d.owner.Store))
 	if err != nil {
 		return err
 	}

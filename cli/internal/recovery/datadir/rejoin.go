@@ -123,7 +123,7 @@ func (d *Data) setUnusableAside(
 	case !keepsDefault && len(kept) == 0:
 		done.Aside, err = setAside(vfs.OS(), owner, dir, suffix)
 	case len(unusable) > 0:
-		done.Aside = []string{Place{owner.Store, dir}.path() + suffix}
+		done.Aside = []string{filepath.Join(dir, owner.Store) + suffix}
 		err = d.stores.setGroupsAside(owner, dir, d.Store, suffix, unusable...)
 	}
 	return err

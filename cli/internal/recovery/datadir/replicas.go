@@ -88,7 +88,7 @@ func renewReplicas(dir string) error {
 func (s Stores) setGroupsAside(
 	owner nodedir.Identity, dir string, src core.Store, suffix string, groups ...core.GroupID,
 ) error {
-	path := Place{owner.Store, dir}.path()
+	path := filepath.Join(dir, owner.Store)
 	if err := copyOnce(path+suffix, path); err != nil {
 		return fmt.Errorf("copy %s: %w", path, err)
 	}
@@ -112,7 +112,7 @@ func copyOnce(to, from string) error {
 	if _, err := os.Stat(to); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	m, building := migration{fs: vfs.OS()}, to+newSuffix
+	fsys, building := vfs.OS(), to+newSuffix
 	if err := os.RemoveAll(building); err != nil {
 		return fmt.Errorf("remove the files of an earlier attempt: %w", err)
 	}
@@ -123,17 +123,17 @@ func copyOnce(to, from string) error {
 		case err != nil:
 			return err
 		case e.IsDir():
-			return m.fs.MkdirAll(path)
+			return fsys.MkdirAll(path)
 		}
-		return errors.Join(m.copyFile(path, filepath.Join(from, name)), m.fs.SyncDir(filepath.Dir(path)))
+		return errors.Join(copyFile(path, filepath.Join(from, name)), fsys.SyncDir(filepath.Dir(path)))
 	})
 	if err == nil {
-		err = m.fs.Rename(building, to)
+		err = fsys.Rename(building, to)
 	}
 	if err != nil {
 		return err
 	}
-	return m.fs.SyncDir(filepath.Dir(to))
+	return fsys.SyncDir(filepath.Dir(to))
 }
 
 // removeGroup removes a group from a store, unless the group has changed since src was copied.

@@ -162,17 +162,12 @@ func TestRejoinEmptiesAFirstReplicaWithoutEntries(t *testing.T) {
 	}
 }
 
-func TestMigrationKeepsOtherMachines(t *testing.T) {
-	from, to := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2)), t.TempDir()
-	_, err := Migrate(t.Context(), Place{"wal", from}, Place{"wal", to}, nil, false, nil)
-	noError(t, err)
-	if !wantGroups(t, to, 1, 7, 8) {
-		t.Error("the replicas have lost their votes")
-	}
-	if g, err := GroupOf(to, "locks"); g != 8 || err != nil {
+func TestGroupOfAMachine(t *testing.T) {
+	dir := withReplicas(t, survivorForTest(t, 1, "c", 1, 1, 2))
+	if g, err := GroupOf(dir, "locks"); g != 8 || err != nil {
 		t.Errorf("got group %d, %v, want 8", g, err)
 	}
-	if _, err := GroupOf(to, "none"); !errors.Is(err, exit.ErrUsage) {
+	if _, err := GroupOf(dir, "none"); !errors.Is(err, exit.ErrUsage) {
 		t.Errorf("got %v for a machine without a replica", err)
 	}
 }

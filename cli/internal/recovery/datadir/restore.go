@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
@@ -110,7 +111,7 @@ func Restore(r RestoreRequest) (Restored, error) {
 		done.Meta.Time -= int64(done.SetBack)
 	}
 	done.Ahead = time.Duration(max(done.Meta.Time-meta.Taken, 0))
-	r.Env.Dir, r.of = Place{r.Store, r.Dir}.path(), meta
+	r.Env.Dir, r.of = filepath.Join(r.Dir, r.Store), meta
 	if meta.Name != "" { // its script now runs in the plugin of the nodes
 		r.of = backup.Meta{}
 	}
@@ -119,22 +120,26 @@ func Restore(r RestoreRequest) (Restored, error) {
 
 // create fills the directory. After an error, it is empty again.
 func (r *RestoreRequest) create(done *Restored) (err error) {
-	m := migration{fs: vfs.OS()}
-	if err := m.lock(r.Dir); err != nil {
+	fsys := vfs.OS()
+	if err := fsys.MkdirAll(r.Dir); err != nil {
+		return fmt.Errorf("make %s: %w", r.Dir, err)
+	}
+	held, err := lock(fsys, r.Dir)
+	if err != nil {
 		return err
 	}
-	defer func() { err = closeAll(err, m.locks...) }()
+	defer func() { err = closeAll(err, held) }()
 	if err := checkEmpty(r.Dir); err != nil {
 		return err
 	}
-	if err = r.write(m.fs, done); err == nil {
+	if err = r.write(fsys, done); err == nil {
 		if !r.At.IsZero() && len(done.Machines)+len(r.Machines) > 0 {
 			done.notes = append(done.notes, nodedir.MomentNote(r.At))
 		}
-		err = nodedir.WriteUnrestored(m.fs, r.Dir, done.notes)
+		err = nodedir.WriteUnrestored(fsys, r.Dir, done.notes)
 	}
 	if err == nil && done.plugin != defaults.Machine { // else it would use the store's directory
-		err = m.fs.MkdirAll(nodedir.Machine(r.Dir))
+		err = fsys.MkdirAll(nodedir.Machine(r.Dir))
 	}
 	if err == nil && r.Commit != nil {
 		err = r.Commit()
@@ -144,11 +149,11 @@ func (r *RestoreRequest) create(done *Restored) (err error) {
 		owner.After = done.History // the first leader begins the new history
 		owner.RestoredLevel, owner.Machine, owner.Forming = done.Level, done.plugin, r.IsForming
 		owner.RestoredIndex, owner.Earlier = done.Meta.Index, done.Earlier
-		err = owner.Write(m.fs, r.Dir)
+		err = owner.Write(fsys, r.Dir)
 	}
 	if err != nil {
 		err = errors.Join(err, os.RemoveAll(r.Env.Dir), os.RemoveAll(nodedir.Snapshots(r.Dir)),
-			os.RemoveAll(nodedir.Machine(r.Dir)), nodedir.WriteUnrestored(m.fs, r.Dir, nil))
+			os.RemoveAll(nodedir.Machine(r.Dir)), nodedir.WriteUnrestored(fsys, r.Dir, nil))
 	}
 	return err
 }

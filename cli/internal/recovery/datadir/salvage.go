@@ -38,7 +38,7 @@ func Salvage(dir string, stores Stores) (*Data, error) {
 // salvageLog reads in place what is intact of the default store's log whose name ends in suffix.
 func (d *Data) salvageLog(dir, suffix string) error {
 	fsys := readOnly{vfs.OS()}
-	log, losses, err := wal.Salvage(fsys, Place{defaults.Store, dir}.path()+suffix)
+	log, losses, err := wal.Salvage(fsys, filepath.Join(dir, defaults.Store)+suffix)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (d *Data) needsSalvage(owner nodedir.Identity) bool {
 func (s Stores) keepIntact(
 	done *Rejoined, owner nodedir.Identity, dir, suffix string, keepsDefault bool,
 ) (ok bool, err error) {
-	path, from := Place{owner.Store, dir}.path(), ""
+	path, from := filepath.Join(dir, owner.Store), ""
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) { // an earlier attempt has moved it
 		from = suffix
 	}
@@ -145,7 +145,7 @@ func (s intactStore) State(g core.GroupID) (core.State, error) {
 func (s intactStore) replace(
 	stores Stores, owner nodedir.Identity, dir, suffix string, some []core.GroupID,
 ) error {
-	fsys, path := vfs.OS(), Place{owner.Store, dir}.path()
+	fsys, path := vfs.OS(), filepath.Join(dir, owner.Store)
 	building := path + newSuffix
 	if err := os.RemoveAll(building); err != nil {
 		return fmt.Errorf("remove the files of an earlier attempt: %w", err)

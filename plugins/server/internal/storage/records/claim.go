@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,8 +27,9 @@ func otherOwner(field, format string, args ...any) error {
 }
 
 // claim writes the identity of the node into its data directory, which exists, or checks the one
-// that is there. It adds a disk id to that of an earlier version. Errors: *OwnerError if the
-// directory belongs to another node, core.ErrCorrupt if the identity is damaged or missing.
+// that is there. It adds a disk id to that of an earlier version, and ends a move that one has
+// left halfway. Errors: *OwnerError if the directory belongs to another node, core.ErrCorrupt if
+// the identity is damaged or missing.
 func claim(c Config) (nodedir.Identity, error) {
 	found, err := nodedir.ReadIdentity(c.FS, c.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -36,10 +38,11 @@ func claim(c Config) (nodedir.Identity, error) {
 	if err == nil {
 		err = checkOwner(found, c)
 	}
-	if err != nil || found.Disk != 0 {
+	isComplete := found.Disk != 0 && found.MovedTo == ""
+	if err != nil || isComplete {
 		return found, err
 	}
-	found.Disk = nodedir.NewDisk()
+	found.Disk, found.MovedTo = cmp.Or(found.Disk, nodedir.NewDisk()), ""
 	return found, found.Write(c.FS, c.Dir)
 }
 

@@ -125,8 +125,8 @@ func (s *survey) list(dir string) (names []string) {
 	return names
 }
 
-// isUnusedStore reports whether a name other than that of the store is a directory that
-// migrate-store has left: its source, or its copy or target if it was interrupted.
+// isUnusedStore reports whether a name other than that of the store is a directory that an earlier
+// version has left when it changed the store: the source, or an unfinished copy or target.
 func (s *survey) isUnusedStore(name string) bool {
 	store := strings.TrimSuffix(strings.TrimSuffix(name, ".copy"), ".new")
 	isStore := slices.Contains(s.Stores, store) || s.isMark(store+nodedir.StoreMark)

@@ -1,4 +1,4 @@
-package migratestore_test
+package repair_test
 
 import (
 	"context"
@@ -13,7 +13,6 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/recover"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/cluster/why"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/log"
-	"github.com/tidelock-raft/tidelock/cli/internal/cmd/migratestore"
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/repair"
 	"github.com/tidelock-raft/tidelock/cli/internal/config/pluginflags"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
@@ -56,7 +55,7 @@ func output(t *testing.T, dir, line string) string {
 	env := connect.Env{Streams: s}
 	env.Connect = func(client.Config) (connect.Client, error) { return offline{}, nil }
 	root := &cli.Command{Name: "tidelock", Subcommands: []*cli.Command{
-		migratestore.New(s), repair.NewRejoin(s), recover.New(env), log.New(env), why.New(env),
+		repair.NewRejoin(s), recover.New(env), log.New(env), why.New(env),
 	}}
 	root.Command("recover").Flags = append(recover.New(env).Flags, pluginflags.OfStores()...)
 	words := strings.Fields("tidelock " + strings.ReplaceAll(line, "DIR", dir))
@@ -80,17 +79,14 @@ func configFile(t *testing.T, text string) string {
 	return path
 }
 
-const moveIn = "migrate-store --from wal:DIR --to safe:DIR"
-
 func TestStoreGetsItsOptionsAsInANode(t *testing.T) {
 	dir, right, wrong := newDir(t), configFile(t, "key = right"), configFile(t, "key = wrong")
-	want(t, dir, moveIn, "wrong key")
-	want(t, dir, moveIn+" --config "+configFile(t, "kye = right"), "unknown key store.safe.kye")
-	want(t, dir, moveIn+" --config missing.ini", "read configuration")
-	want(t, dir, moveIn+" --config "+wrong+" --store.safe.key right", "OK groups")
+	const plan = "recover DIR --plan"
+	want(t, dir, plan+" --config "+configFile(t, "kye = right"), "unknown key store.safe.kye")
+	want(t, dir, plan+" --config missing.ini", "read configuration")
+	want(t, dir, plan+" --config "+wrong+" --store.safe.key right", "--confirm")
 
 	writers := map[string]string{
-		"migrate-store --from safe:DIR --to bbolt:DIR --check": "OK groups",
 		"recover DIR --plan":                "are a majority",
 		"recover DIR --copy staging --plan": "--confirm",
 		"recover DIR --describe":            `"mark"`,
@@ -118,75 +114,22 @@ func TestStoreGetsItsOptionsAsInANode(t *testing.T) {
 }
 
 func TestUnreadableConfigurationIsRefused(t *testing.T) {
-	const check = "migrate-store --from wal:DIR --to bbolt:DIR --check"
+	const check = "rejoin DIR"
 	dir, unreadable := newDir(t), t.TempDir() // root can read any regular file
-	want(t, dir, check+" --config "+unreadable, "migrate-store --help")
+	want(t, dir, check+" --config "+unreadable, "rejoin --help")
 	for _, path := range []string{unreadable, "missing.ini", configFile(t, "[broken")} {
 		t.Setenv("RAFT_CONFIG", path)
-		want(t, dir, check, "migrate-store --help")
+		want(t, dir, check, "rejoin --help")
 	}
-}
-
-// The node needs the mark to find the old log of a store that its binary lacks.
-func TestOldLogStaysAndIsMarked(t *testing.T) {
-	dir := newDir(t)
-	want(t, dir, "migrate-store --from wal:DIR --to bbolt:DIR", "OK groups")
-	want(t, dir, "migrate-store --from bbolt:DIR --to wal:DIR", "is not empty")
-	if _, err := os.Stat(filepath.Join(dir, "wal.store")); err != nil {
-		t.Error(err)
-	}
-}
-
-// wantMoved checks in which of two directories a node may start.
-func wantMoved(t *testing.T, from, to string) {
-	t.Helper()
-	for _, dir := range []string{from, to} {
-		owner, err := nodedir.ReadIdentity(vfs.OS(), dir)
-		if err != nil || (owner.CheckNotMoved(dir) == nil) != (dir == to) {
-			t.Errorf("%s: got %+v, %v, want the node in %s", dir, owner, err, to)
-		}
-	}
-}
-
-func TestOnlyOneDirectoryOfAMovedNodeIsInUse(t *testing.T) {
-	dir, other := newDir(t), t.TempDir()
-	there := "migrate-store --from wal:DIR --to bbolt:" + other
-	back := "migrate-store --from bbolt:" + other + " --to wal:" + dir
-	want(t, dir, there, "OK groups")
-	wantMoved(t, dir, other)
-	for _, line := range []string{
-		there, "migrate-store --from wal:DIR --to wal:" + t.TempDir(), moveIn, "rejoin DIR",
-		"recover DIR --plan", "recover DIR --copy staging --plan",
-	} {
-		want(t, dir, line, back)
-	}
-	want(t, dir, there+" --check", "OK groups")
-	want(t, dir, "log replay DIR", "digest")
-	want(t, dir, back, "OK groups")
-	wantMoved(t, other, dir)
-
-	// An interruption leaves both directories marked.
-	owner, err := nodedir.ReadIdentity(vfs.OS(), dir)
-	owner.MovedTo = "bbolt:" + other
-	if err := errors.Join(err, owner.Write(vfs.OS(), dir)); err != nil {
-		t.Fatal(err)
-	}
-	want(t, dir, there, "OK groups")
-	wantMoved(t, dir, other)
-
-	if err := (nodedir.Runs{Format: 1, Last: 7}).Write(vfs.OS(), other); err != nil {
-		t.Fatal(err)
-	}
-	want(t, dir, back, "is out of date")
-	wantMoved(t, dir, other)
 }
 
 func newDir(t *testing.T) string {
 	const script = `return { name = "shop", version = 1, commands = { idle = function() end } }`
 	dir := logtest.New(t, script).Dir(logtest.Layout{})
-	owner := nodedir.NewIdentity(1, "c", "wal")
+	owner := nodedir.NewIdentity(1, "c", "safe")
 	owner.Disk = 1 // as in the members of the log
-	if err := owner.Write(vfs.OS(), dir); err != nil {
+	err := os.Rename(filepath.Join(dir, "wal"), filepath.Join(dir, "safe"))
+	if err := errors.Join(err, owner.Write(vfs.OS(), dir)); err != nil {
 		t.Fatal(err)
 	}
 	return dir
