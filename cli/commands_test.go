@@ -130,6 +130,7 @@ func TestNearMissGetsASuggestion(t *testing.T) {
 		"raft-client cluster snapshot svae":  "raft-client cluster snapshot save",
 		"raft-node confg check":              "raft-node config",
 		"raft-node version":                  "raft-node --version",
+		"tidelock migrate-store":             "tidelock node --store NAME",
 		"tidelock backup":                    "tidelock" + backup,
 		"tidelock help backups":              "tidelock" + backup,
 		"raft-client backup monday.tar":      "raft-client" + backup,

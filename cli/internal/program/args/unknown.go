@@ -50,6 +50,9 @@ func (s *sorter) commandsLike(word string) []string {
 		below["backup"] = []string{s.program + " " + Backup}
 		beside["backup"] = below["backup"]
 	}
+	if s.root.Command("node") != nil {
+		below["migrate-store"] = []string{s.program + " node --store NAME"}
+	}
 	for _, c := range s.command.Subcommands {
 		for _, name := range c.Names() {
 			beside[name] = []string{here + " " + c.Name}
