@@ -1,7 +1,7 @@
 #!/bin/bash
 # check-all.sh CHECKOUT COMMIT…: runs the checks of these releases with the programs of a checkout, after make, and prints the time of
 # each. Exit code 0 if all pass. The checks mostly wait, so JOBS of them (default 3) run at once, each in a network namespace of its own.
-# Without user namespaces they run one after the other, and those of 6289869 fail.
+# Without user namespaces they run one after the other, and those of 6289869 and e4f414d fail.
 HERE=$(cd "$(dirname "$0")" && pwd); CHECKOUT=$1; shift
 ISOLATED=yes; unshare -rn ip link set lo up 2> /dev/null || { ISOLATED= JOBS=1; }
 
