@@ -271,7 +271,7 @@ test_upgrade() {
 	done
 	eventually prints '^0$' statuses "$old"
 	eventually client cluster upgrade
-	eventually client script push kv
+	eventually client script upgrade
 	writes_go_on
 	stop_writes
 	state=$(digest)
@@ -395,7 +395,7 @@ quietly build_balancer
 mkdir "$work/released"
 flags=$(.ci/released "$released" "$work/released")
 GOFLAGS=$flags quietly cli/packaging/image.sh $project:old "$work/released" \
-	"-s -w -X $(go list -m)/cli/internal/build.version=released"
+	"-s -w -X $(go list -m)/cli/internal/program/build.version=released"
 pass "the programs are built"
 
 test_start
