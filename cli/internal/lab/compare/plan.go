@@ -141,10 +141,8 @@ func (p *plan) measure(c *contestant, procs, only string, d time.Duration) (
 	}
 	command := exec.Command(cmp.Or(c.Program, program), "lap", "-system", c.Name, "-layout", c.Layout,
 		"-only", only, "-procs", procs, "-dir", p.Dir, "-duration", d.String(),
-		"-warm-up", p.LeadIn.String(), "-keys", strconv.Itoa(p.Keys), "-bytes", strconv.Itoa(p.Bytes))
-	if p.Prime > 0 { // the programs of releases before 0.5 lack the flag
-		command.Args = append(command.Args, "-prime", p.Prime.String())
-	}
+		"-warm-up", p.LeadIn.String(), "-keys", strconv.Itoa(p.Keys), "-bytes", strconv.Itoa(p.Bytes),
+		"-prime", p.Prime.String())
 	var said bytes.Buffer
 	command.Stderr = &said
 	out, err := command.Output()

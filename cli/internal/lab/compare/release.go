@@ -231,8 +231,7 @@ func (r *release) measureLibrary(versions [2]*version, row *releaseRow) error {
 	return nil
 }
 
-// outcome runs a workload twice on one cluster. The first lap is the warm-up: that needs no flag
-// which the program of an earlier release lacks.
+// outcome runs a workload twice on one cluster. The first lap is the warm-up.
 func (r *release) outcome(v *version, workload string) (outcome, error) {
 	c := &contestant{System: system.Tidelock, Layout: apart, Program: v.path("compare")}
 	results, err := r.measure(c, r.Procs+","+r.Procs, workload, r.laps.duration)

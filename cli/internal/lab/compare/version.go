@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// sources has the directories in which the versions have the source of each program.
-var sources = map[string][]string{
-	"compare":  {"cli/internal/lab/compare", "examples/compare"}, // the second up to 0.5
-	"tidelock": {"cli/tidelock"},
+// sources has the directory with the source of each program.
+var sources = map[string]string{
+	"compare":  "cli/internal/lab/compare",
+	"tidelock": "cli/tidelock",
 }
 
 // version is one side of `compare release`. It builds each program when it is first asked for.
@@ -68,12 +68,7 @@ func (v *version) provide(program string) error {
 	}
 	fmt.Fprintf(os.Stderr, "building %s of %s\n", program, v.name)
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", v.path(program), ".")
-	for _, dir := range sources[program] {
-		build.Dir = filepath.Join(v.source, dir)
-		if _, err := os.Stat(build.Dir); err == nil {
-			break
-		}
-	}
+	build.Dir = filepath.Join(v.source, sources[program])
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	_, err := output(build)
 	v.built[program] = err == nil
