@@ -88,9 +88,8 @@ func (s *site) setUp(l layout) ([]string, error) {
 	tokens := s.lock(locked)
 	return []string{
 		"TIDELOCK_URL=" + l.url(locked), "TIDELOCK_URLS=" + l.url(locked), "TIDELOCK_TOKENS=" + tokens,
-		"TIDELOCK_MACHINES=" + strings.Join(tenants, " "), "TIDELOCK_HAS_ORDER=true",
+		"TIDELOCK_MACHINES=" + strings.Join(tenants, " "), "LEAVE_OUT=" + l.leaveOut,
 		"TIDELOCK_OPEN_URL=" + l.url(open), "TIDELOCK_CA=" + s.dir + "/certs/ca.pem",
-		"LEAVE_OUT=" + l.leaveOut,
 		"TIDELOCK_TLS_URL=" + strings.Replace(oneNode.url(secure), "http", "https", 1),
 	}, s.err
 }
