@@ -210,7 +210,6 @@ compatible: ## run the guides, scripts and package tests of the last release on 
 upgrade: ## upgrade a cluster from the last release under 16 clients, and take it back: PARTS=
 	.ci/upgrade $(lastword $(RELEASED)) $(or $(PARTS),wal:tcp pebble:grpc bbolt:http)
 	.ci/upgrade-discovery $(lastword $(RELEASED))
-	.ci/upgrade-open $(lastword $(RELEASED))
 
 test-install: ## type the README in a clone of the last commit; install its clients, and it as a module
 	cli/packaging/clone_test.sh

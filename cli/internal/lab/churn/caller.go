@@ -67,7 +67,7 @@ type batchClient struct {
 
 func newBatchClient(c *cluster, programs string) (caller, error) {
 	b := &batchClient{process: exec.Command(filepath.Join(programs, "raft-client"), "batch", "-",
-		"--stop-on-error=false", "--endpoints", c.endpoints())} // 0.9 lacks --keep-going
+		"--keep-going", "--endpoints", c.endpoints())}
 	answers, err := b.process.StdoutPipe()
 	if err != nil {
 		return nil, err
