@@ -16,8 +16,8 @@ IMAGE := tidelock
 DIST := dist
 PREFIX ?= /usr/local
 
-# Programs and tests share compiled packages only if all have these flags; .ci/run and .ci/test
-# repeat them. The linker would drop DWARF anyway. Flags of the caller come last, and so take effect.
+# Programs and tests share compiled packages only if all have these flags; .ci/flags repeats
+# them. The linker would drop DWARF anyway. Flags of the caller come last, and so take effect.
 export GOFLAGS := -trimpath -gcflags=all=-dwarf=false $(GOFLAGS)
 # No test asks the host for the role of an instance.
 export AWS_EC2_METADATA_DISABLED := true
