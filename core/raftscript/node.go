@@ -266,7 +266,10 @@ func (n *Node) Memberships() []core.Membership {
 	}
 	all := []core.Membership{d.snapshot.Membership}
 	for _, e := range d.entries {
-		if m, _, err := core.DecodeMembership(e.Data); e.Kind == core.EntryMembership && err == nil {
+		if e.Kind != core.EntryMembership {
+			continue
+		}
+		if m, _, err := core.DecodeMembership(e.Data); err == nil {
 			if e.Index <= n.disk.hard.Commit {
 				all = all[:0]
 			}
