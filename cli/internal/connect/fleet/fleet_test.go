@@ -1,4 +1,4 @@
-package fleet
+package fleet_test
 
 import (
 	"os"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/connecttest"
+	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/directory"
@@ -20,7 +21,7 @@ func get(env connect.Env) *cli.Command {
 	return &cli.Command{
 		Name: "get", Flags: connect.QueryFlags(),
 		Action: connect.Action(env.TakingPatterns(), 0, 0, func(c *cli.Context, o connect.Options) error {
-			return Read(c.Context, o, 2, func(o connect.Options) error {
+			return fleet.Read(c.Context, o, 2, func(o connect.Options) error {
 				return o.Run(c.Context, connect.Query("get"))
 			})
 		}),
