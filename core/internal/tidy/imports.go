@@ -297,7 +297,8 @@ func checkTests(p *Package, report Report) {
 // the standard library, so a count of allocations would vary from run to run.
 func checkAllocations(p *Package, report Report) {
 	for _, f := range p.Files {
-		if bytes.HasPrefix(f.Source, []byte("//go:build !race\n")) ||
+		if !bytes.Contains(f.Source, []byte("AllocsPerRun")) ||
+			bytes.HasPrefix(f.Source, []byte("//go:build !race\n")) ||
 			bytes.HasPrefix(f.Source, []byte("//go:build !race && ")) {
 			continue
 		}

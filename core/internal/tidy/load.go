@@ -77,7 +77,8 @@ func loadDir(fset *token.FileSet, root, dir string) (*Package, error) {
 
 // add parses one file into the package.
 func (p *Package) add(name string, source []byte) error {
-	syntax, err := parser.ParseFile(p.Fset, name, source, parser.ParseComments)
+	const mode = parser.ParseComments | parser.SkipObjectResolution
+	syntax, err := parser.ParseFile(p.Fset, name, source, mode)
 	if err != nil {
 		return err
 	}

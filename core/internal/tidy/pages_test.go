@@ -73,12 +73,19 @@ func isSource(dir string) bool {
 		!strings.HasPrefix(name, ".") && name != "node_modules" && dir != "dist" && dir != "data"
 }
 
+// knownAnchors has the results of anchors, because many links lead to the same page.
+var knownAnchors = map[string][]string{}
+
 // anchors returns what links to the headings of a page name behind #, as on GitHub.
 func anchors(page string) (names []string) {
+	if known, ok := knownAnchors[page]; ok {
+		return known
+	}
 	for _, found := range heading.FindAllStringSubmatch(block.ReplaceAllString(page, ""), -1) {
 		name := noWord.ReplaceAllString(strings.ToLower(link.ReplaceAllString(found[1], "]")), "")
 		names = append(names, strings.ReplaceAll(name, " ", "-"))
 	}
+	knownAnchors[page] = names
 	return names
 }
 
@@ -122,10 +129,15 @@ func TestLinksOfPagesLeadSomewhere(t *testing.T) {
 
 // deadMentions returns the pages and headings that a text names, and that do not exist.
 func deadMentions(text string, pages map[string]string) (dead []string) {
-	for _, found := range mention.FindAllStringSubmatch(text, -1) {
-		page, ok := pages[found[1]]
-		if !ok || found[2] != "" && !slices.Contains(anchors(page), found[2]) {
-			dead = append(dead, found[0])
+	for line := range strings.Lines(text) {
+		if !strings.Contains(line, "docs/") {
+			continue // the pattern is far slower
+		}
+		for _, found := range mention.FindAllStringSubmatch(line, -1) {
+			page, ok := pages[found[1]]
+			if !ok || found[2] != "" && !slices.Contains(anchors(page), found[2]) {
+				dead = append(dead, found[0])
+			}
 		}
 	}
 	return dead
