@@ -47,8 +47,14 @@ func claim(c Config) (nodedir.Identity, error) {
 }
 
 // introduce writes the identity into a directory without data. If there is data but no identity,
-// the identity was lost, and the data may be another node's.
+// the identity was lost, and the data may be another node's. The parent of the node's directory is
+// refused too, because the node would start there without its data.
 func introduce(c Config) (nodedir.Identity, error) {
+	own := filepath.Join(c.Dir, fmt.Sprintf("node%d", c.Node))
+	if _, err := nodedir.ReadIdentity(c.FS, own); err == nil || errors.Is(err, core.ErrCorrupt) {
+		return nodedir.Identity{}, otherOwner("Dir", "%s is the parent of the directory of node %d; "+
+			"use --data %s", c.Dir, c.Node, quote.Path(own))
+	}
 	dirs := []string{c.storeDir(), nodedir.Snapshots(c.Dir)}
 	for _, p := range plugins.List(plugins.Store) { // another store's, too
 		dirs = append(dirs, filepath.Join(c.Dir, p.Name))

@@ -2,10 +2,12 @@ package records
 
 import (
 	"errors"
+	"io/fs"
 	"strings"
 	"testing"
 
 	"github.com/tidelock-raft/tidelock/core"
+	"github.com/tidelock-raft/tidelock/persist/nodedir"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
@@ -93,6 +95,25 @@ func TestDataOfAnotherStoreAreNoEmptyDirectory(t *testing.T) {
 	}
 	if _, err := claim(configForTest(fsys)); !errors.Is(err, core.ErrCorrupt) {
 		t.Errorf("got %v, want ErrCorrupt", err)
+	}
+}
+
+func TestParentOfTheDirectoryIsRefused(t *testing.T) {
+	fsys := fsForTest(t)
+	if err := fsys.MkdirAll("d/node1"); err != nil {
+		t.Fatal(err)
+	}
+	config := configForTest(fsys)
+	config.Dir = "d/node1"
+	if _, err := claim(config); err != nil {
+		t.Fatal(err)
+	}
+	_, err := claim(configForTest(fsys))
+	if !errors.As(err, new(*OwnerError)) || !strings.HasSuffix(err.Error(), "use --data d/node1") {
+		t.Errorf("got %v, want a refusal that names d/node1", err)
+	}
+	if _, err := nodedir.ReadIdentity(fsys, "d"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the parent has got an identity: %v", err)
 	}
 }
 
