@@ -11,6 +11,7 @@
 //	backups.json      where its scheduled backups go, and the last ones that it has seen there
 //	machine/          the Env.Dir of a state machine in Go
 //	recovered.json    the audit of the last recovery without a quorum
+//	awaits-recovery   empty; the directory is described for a recovery on several hosts
 //	recovering.json   the plan of a recovery of all nodes, while it is carried out
 //
 // Each JSON file has a checksum in the format of persist/internal/jsonsum.

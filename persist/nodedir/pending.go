@@ -7,16 +7,21 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"github.com/tidelock-raft/tidelock/core/quote"
 	"github.com/tidelock-raft/tidelock/persist/vfs"
 )
 
 // PendingName is the file that has the plan of tidelock recover while that is carried out.
 const PendingName = "recovering.json"
 
+// AwaitsName is an empty file in a directory that is described for a recovery on several hosts,
+// until that is carried out there.
+const AwaitsName = "awaits-recovery"
+
 // maxPendingFile is the maximum size of PendingName, in bytes.
 const maxPendingFile = 256 << 20
 
-// ErrPending is returned by CheckNotPending.
+// ErrPending is returned by CheckNotPending and CheckMayStart.
 var ErrPending = errors.New("tidelock recover has not finished")
 
 // Pending is the content of PendingName.
@@ -51,4 +56,23 @@ func CheckNotPending(fsys vfs.FS, dir string) error {
 		return err
 	}
 	return fmt.Errorf("%s: %w: repeat it, with --confirm %s", dir, ErrPending, p.Confirm)
+}
+
+// CheckMayStart is CheckNotPending, and also refuses a directory with AwaitsName. Another host may
+// have carried out the plan, and nodes that were skipped would run the old cluster beside the new.
+func CheckMayStart(fsys vfs.FS, dir string) error {
+	if err := CheckNotPending(fsys, dir); err != nil {
+		return err
+	}
+	path := filepath.Join(dir, AwaitsName)
+	_, err := vfs.ReadFile(fsys, path, maxPendingFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("%s: %w: the directory is described for it, so confirm the plan on this host "+
+		"too. Only if no host has confirmed it, give the recovery up: rm %s", dir, ErrPending,
+		quote.Path(path))
 }

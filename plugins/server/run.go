@@ -85,7 +85,7 @@ func runOnce(ctx context.Context, c Config, w *waiting, started func(core.Host, 
 		return err
 	}
 	defer lock.Close()
-	if err := nodedir.CheckNotPending(fsys, c.Dir); errors.Is(err, nodedir.ErrPending) {
+	if err := nodedir.CheckMayStart(fsys, c.Dir); errors.Is(err, nodedir.ErrPending) {
 		return mismatch("Dir", "%w", err)
 	} else if err != nil {
 		return err

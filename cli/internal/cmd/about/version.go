@@ -28,7 +28,7 @@ var formats = map[string]int{
 	// Data directories.
 	"wal": wal.FormatVersion, "keyed": keyed.FormatVersion, "snapshot": snapfile.FormatVersion,
 	"session_snapshot": 8, "go_snapshot": 1, "retained_log": 1,
-	"identity": 2, "incarnation": 1, "replicas": 1, "digests": 1, "directory_description": 1,
+	"identity": 2, "incarnation": 1, "replicas": 1, "digests": 1, "directory_description": 2,
 	"backup_notes": 1,
 
 	// Backups.

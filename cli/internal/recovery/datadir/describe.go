@@ -19,7 +19,10 @@ import (
 )
 
 const (
-	descriptionFormat = 1
+	// descriptionFormat adds Description.Awaits and logEnd.IsDamaged, which a reader must not ignore.
+	// A description without them has plainFormat.
+	descriptionFormat = 2
+	plainFormat       = 1
 	// maxDescriptionBytes bounds the file of a Description.
 	maxDescriptionBytes = 16 << 20
 
@@ -77,14 +80,14 @@ func (d *Description) log(g core.GroupID) logEnd {
 }
 
 // equal reports whether two descriptions are of the same state of a directory. It ignores Awaits,
-// which earlier versions do not write.
+// which earlier versions do not write, and so Format.
 func (d *Description) equal(o Description) bool {
-	o.Awaits = d.Awaits
+	o.Awaits, o.Format = d.Awaits, d.Format
 	return bytes.Equal(encode(d), encode(o))
 }
 
-// Describe describes a data directory, and leaves a new mark in it. Errors: exit.ErrUsage,
-// core.ErrCorrupt.
+// Describe describes a data directory, and leaves a new mark in it. Its node does not start until
+// the recovery is carried out there. Errors: exit.ErrUsage, core.ErrCorrupt.
 func Describe(dir string, stores Stores) (d Description, err error) {
 	if _, err := readPresentOwner(vfs.OS(), dir); err != nil {
 		return d, err
@@ -94,6 +97,9 @@ func Describe(dir string, stores Stores) (d Description, err error) {
 		return d, err
 	}
 	if d, err = describe(dir, stores); err == nil {
+		err = vfs.WriteFile(vfs.OS(), filepath.Join(dir, nodedir.AwaitsName), nil)
+	}
+	if err == nil {
 		d.Mark = rand.Text()
 		err = vfs.WriteFile(vfs.OS(), filepath.Join(dir, markName), []byte(d.Mark))
 	}
@@ -111,7 +117,7 @@ func describe(dir string, stores Stores) (found Description, err error) {
 		return found, err
 	}
 	found = Description{
-		Format: descriptionFormat, Node: owner.Node, Cluster: owner.Cluster, History: owner.History.ID,
+		Format: plainFormat, Node: owner.Node, Cluster: owner.Cluster, History: owner.History.ID,
 		After: owner.After, Logs: []logEnd{{Group: core.DefaultGroup, Name: core.DefaultMachine}},
 	}
 	for _, r := range replicas {
@@ -126,6 +132,10 @@ func describe(dir string, stores Stores) (found Description, err error) {
 		return found, err
 	}
 	err = data.readLogs(&found)
+	hasDamage := slices.ContainsFunc(found.Logs, func(l logEnd) bool { return l.IsDamaged })
+	if hasDamage || len(found.Awaits) > 0 {
+		found.Format = descriptionFormat
+	}
 	return found, closeAll(nodedir.Damaged(err, dir), data)
 }
 
@@ -206,9 +216,9 @@ func readDescription(path string) (d Description, err error) {
 // check checks a description that was read from a file.
 func (d *Description) check() error {
 	switch {
-	case d.Format != descriptionFormat:
-		return fmt.Errorf("the description has format %d, but this binary reads format %d; use the "+
-			"same release on all hosts", d.Format, descriptionFormat)
+	case d.Format < plainFormat || d.Format > descriptionFormat:
+		return fmt.Errorf("the description has format %d, but this binary reads formats up to %d; "+
+			"use the same release on all hosts", d.Format, descriptionFormat)
 	case d.Node == 0 || d.Cluster == "" || d.Mark == "" || len(d.Logs) == 0 ||
 		d.Logs[0].Group != core.DefaultGroup:
 		return errors.New("a field is missing")

@@ -199,7 +199,7 @@ func (p *recoveryPlan) writeAudit(d *localDir) error {
 
 // finish lets the node start.
 func finish(d *localDir) error {
-	for _, name := range []string{markName, nodedir.PendingName} {
+	for _, name := range []string{markName, nodedir.AwaitsName, nodedir.PendingName} {
 		err := vfs.OS().Remove(filepath.Join(d.path, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -254,3 +254,34 @@ func TestDamageStopsARecoveryOnlyIfItCostsNewerEntries(t *testing.T) {
 		t.Errorf("the only log of a named machine: got %+v", done)
 	}
 }
+
+// A reader of format 1 would ignore the damage, and keep that log.
+func TestDescriptionOfDamageHasTheNewerFormat(t *testing.T) {
+	dir := survivorForTest(t, 1, "tidelock", 1)
+	if d := must(Describe(dir, nil)); d.Format != 1 {
+		t.Errorf("an intact directory: got format %d, want 1", d.Format)
+	}
+	dir = withoutSnapshots(t, unpack(t, "0.10-shop/node2-wal.before-CODE.new")[0], core.DefaultGroup)
+	if d := must(Describe(dir, nil)); d.Format != 2 || d.check() != nil {
+		t.Errorf("a damaged directory: got format %d and %v, want 2", d.Format, d.check())
+	}
+}
+
+// Two skipped hosts of three would run the old cluster beside the recovered one.
+func TestDescribedNodeStartsOnlyAfterItsRecovery(t *testing.T) {
+	dirs := unpack(t, "0.10-shop/node2-wal.before-CODE.new")
+	var files []string
+	for _, dir := range dirs {
+		noError(t, nodedir.CheckMayStart(vfs.OS(), dir))
+		file := filepath.Join(t.TempDir(), "node.json")
+		noError(t, os.WriteFile(file, encode(must(Describe(dir, nil))), 0o600))
+		files = append(files, file)
+	}
+	for _, dir := range dirs {
+		if err := nodedir.CheckMayStart(vfs.OS(), dir); !errors.Is(err, nodedir.ErrPending) {
+			t.Errorf("%s before its recovery: got %v, want ErrPending", dir, err)
+		}
+		recoverFrom(t, append([]string{dir}, files...)...)
+		noError(t, nodedir.CheckMayStart(vfs.OS(), dir))
+	}
+}

@@ -69,6 +69,12 @@ func (r outcome) writeLosses(b *strings.Builder) {
 			"--data DIR names the file\n", d.Machine, d.Node)
 	}
 	for _, name := range r.Missing {
+		isIts := func(d datadir.DamagedReplica) bool { return d.Machine == name }
+		if slices.ContainsFunc(r.Damaged, isIts) {
+			quote.Fprintf(b, "missing  machine %s has no intact replica in these directories: drop "+
+				"nothing; once the nodes run, tidelock cluster why says how to save its data\n", name)
+			continue
+		}
 		quote.Fprintf(b, "missing  machine %s has no log in these directories: add one that has it, "+
 			"or afterwards drop the machine and restore its backup\n", name)
 	}

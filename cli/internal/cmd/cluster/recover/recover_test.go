@@ -129,3 +129,15 @@ func TestPlanNamesTheMachinesWithoutAReplica(t *testing.T) {
 		t.Errorf("got %s, %v", &b, err)
 	}
 }
+
+func TestPlanDoesNotAdviseToDropADamagedMachine(t *testing.T) {
+	var b strings.Builder
+	plan := outcome{Recovery: datadir.Recovery{
+		Missing: []string{"shop"}, Damaged: []datadir.DamagedReplica{{Machine: "shop", Node: 1}},
+	}}
+	err := plan.Text(&b)
+	if text := b.String(); err != nil || !strings.Contains(text, "drop nothing") ||
+		strings.Contains(text, "drop the machine") {
+		t.Errorf("got %s, %v", text, err)
+	}
+}
