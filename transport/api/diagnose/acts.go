@@ -1,9 +1,7 @@
 package diagnose
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/tidelock-raft/tidelock/core"
@@ -98,15 +96,10 @@ func trust(id core.NodeID, file string) Step {
 		"it is read without a restart", id, file).at(id).into(file)
 }
 
-// resync returns the command that replaces the state of a replica. It names the endpoints, because
-// a client before 0.8 needs that of the node. With discovery, the reader has a name for all.
-func (v *View) resync(id core.NodeID, flags ...string) Step {
-	s, cluster := run("tidelock cluster resync %d", id), cmp.Or(v.cluster, v)
+// resync returns the command that replaces the state of a replica.
+func resync(id core.NodeID, flags ...string) Step {
+	s := run("tidelock cluster resync %d", id)
 	s.Command = append(s.Command, flags...)
-	if members := cluster.answeringMembers(); cluster.gateway() == nil && !cluster.discovers(id) &&
-		slices.Contains(ids(members), id) {
-		s.Command = append(s.Command, "--endpoints", endpoints(members))
-	}
 	return s
 }
 

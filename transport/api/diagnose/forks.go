@@ -244,5 +244,5 @@ func (a adviser) adviseToResync(c *Condition, r *Replica) {
 		steps = append(steps, run("tidelock cluster transfer %d", v.Voters[next].ID))
 	}
 	a.finding.adviseLoss(c, Loss{[]string{core.DefaultMachine}, []core.NodeID{r.ID}},
-		append(steps, v.resync(r.ID, "--timeout", "1m"))...)
+		append(steps, resync(r.ID, "--timeout", "1m"))...)
 }

@@ -146,7 +146,7 @@ var machineCases = map[string]struct {
 		"survey_failed", -1, []string{"error", "7 machines (m0, m1, m2, m3, m4, …) cannot be reached"}},
 	"quarantine": {func(h *hosting) { h.replica(4, 2).Quarantined = &core.Quarantine{} },
 		"quarantined", 1, []string{"machine m4: the state of node 2",
-			"resync 2 --timeout 1m --endpoints 1=e:1,2=e:2,3=e:3 --on-machine m4"}},
+			"resync 2 --timeout 1m --on-machine m4"}},
 	"long commands stay apart": {func(h *hosting) {
 		for m := range 2 {
 			h.replica(m, 1).LongCommands = []core.LongCommand{{Function: "f", Running: true}}

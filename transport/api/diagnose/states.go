@@ -167,7 +167,7 @@ func lagging(v *View, r *Replica) *Finding {
 		f.adviseIf(persists(), do(actFixHost, "check the log of node %d, and the disk and load of its "+
 			"host", r.ID).at(r.ID))
 	default:
-		f.adviseIf(persists(), v.resync(r.ID, "--plan").as(actLook), v.resync(r.ID))
+		f.adviseIf(persists(), resync(r.ID, "--plan").as(actLook), resync(r.ID))
 	}
 	return &f
 }
