@@ -67,6 +67,9 @@ func (b *batch) add(c *call) {
 		in.note = "" // the node binds a new outbox to its history, which is no operator's decision
 	}
 	b.guard.locate(&c.request, &in)
+	if in.note != "" { // it repeats what the caller has typed
+		in.note = access.HideTokens(in.note)
+	}
 	c.policy, c.user, c.claims, c.note = b.policy, "", "", in.note
 	c.isListing = in.isListing
 	if in.access.Check != nil {

@@ -405,3 +405,15 @@ func TestKeysOfAMachineBelongToAUserNotToAName(t *testing.T) {
 
 // noMachine is the contract of a machine without optional interfaces.
 var noMachine = new(session.Contract)
+
+func TestAuditTrailHasNoToken(t *testing.T) {
+	inFleet(t, func(f *fleet) {
+		f.turnOn()
+		name := "tl.ada." + strings.Repeat("A", 26)
+		data := `{"stream":1,"piece":0,"passes":1,"collection":"` + name + `"}`
+		f.want(root, core.Request{Kind: core.RequestBackup, Data: []byte(data)}, "ok")
+		if got, want := f.trail(1)[0], "root: export (a token)"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
