@@ -26,8 +26,35 @@ const (
 
 // dataFlags are the flags that accept a token, each after the last word of its command.
 var dataFlags = []string{
-	"add --password", "bench --call", "bench --prefix", "bench --query", "check --prefix",
-	"explain --key", "explain --owner", "password --password", "replay --eval", "watch --keys",
+	"add --on", "add --password", "bench --call", "bench --prefix", "bench --query", "check --prefix",
+	"explain --key", "explain --owner", "grant --on", "password --password", "replay --eval",
+	"revoke --on", "watch --keys",
+}
+
+// dataCommands are the commands whose arguments accept a token.
+var dataCommands = []string{
+	"call", "calls answer", "context remove", "del", "export", "get", "keys", "lock", "log blame",
+	"log replay", "put", "query", "script eval", "txn", "watch",
+}
+
+func TestEveryCommandRefusesATokenAsArgumentUnlessItTakesData(t *testing.T) {
+	root, noVariable := programs()[0], func(string) (string, bool) { return "", false }
+	var accepting []string
+	for _, c := range program.Walk(root) {
+		if len(c.Subcommands) > 0 || c.Path[1] == "client" {
+			continue
+		}
+		_, _, err := args.Read(root, slices.Concat(c.Path, []string{"x", "--", someToken}), noVariable)
+		if err == nil {
+			accepting = append(accepting, strings.Join(c.Path[1:], " "))
+		} else if _, ok := errors.AsType[*args.TokenError](err); !ok {
+			t.Errorf("%s: got %v, want the refusal of a token", c.Path, err)
+		}
+	}
+	slices.Sort(accepting)
+	if !slices.Equal(accepting, dataCommands) {
+		t.Errorf("got the commands for data %q, want %q", accepting, dataCommands)
+	}
 }
 
 func TestEveryFlagRefusesATokenUnlessItTakesData(t *testing.T) {

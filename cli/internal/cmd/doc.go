@@ -13,7 +13,8 @@
 //
 // RAFT_PLAN stops a new command unless it has connect.PlanFlag, or program/plan.go lists it.
 //
-// A flag refuses a token unless it is declared by args.Data.
+// A flag refuses a token unless it is declared by args.Data, and so do the arguments of a command
+// without args.DataArguments.
 //
 // These folders do not have the name of their command:
 //

@@ -13,6 +13,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/prose"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment/past"
@@ -35,7 +36,7 @@ const literal = "An argument is parsed as JSON if possible, and is a string othe
 
 // New returns the command call, which runs a command of the machine through the log.
 func New(env connect.Env) *cli.Command {
-	return program.WithArgumentHelp(&cli.Command{
+	return program.WithArgumentHelp(args.DataArguments(&cli.Command{
 		Name: "call", Usage: "run a command of the machine", ArgsUsage: "COMMAND [ARGS…]",
 		Description: "Runs a command of the machine. " + literal +
 			"  tidelock call cas x 1 2\n" +
@@ -48,12 +49,12 @@ func New(env connect.Env) *cli.Command {
 			Usage: "maximum `TIME` for which the command may block in wait",
 		}),
 		Action: action(env, connect.Command),
-	})
+	}))
 }
 
 // NewQuery returns the command query.
 func NewQuery(env connect.Env) *cli.Command {
-	return program.WithArgumentHelp(&cli.Command{
+	return program.WithArgumentHelp(args.DataArguments(&cli.Command{
 		Name: "query", Usage: "run a query of the machine", ArgsUsage: "NAME [ARGS…]",
 		Description: "Runs a query of the machine and prints the result. " + literal + past.Help +
 			fleet.Help +
@@ -63,7 +64,7 @@ func NewQuery(env connect.Env) *cli.Command {
 			"  tidelock query len --output json",
 		Flags:  append(append(connect.QueryFlags(), past.Flags()...), fleet.ParallelFlag()),
 		Action: action(env.TakingPatterns(), connect.Query),
-	})
+	}))
 }
 
 func action(env connect.Env, call func(string, ...any) connect.Call) cli.ActionFunc {

@@ -45,7 +45,7 @@ type options struct {
 // export_source.go. A file of --snapshot is a whole backup: see export_backup.go. export_query.go
 // exports a query. Package past gives the rows of an earlier moment as a node would send them.
 func NewExport(env connect.Env) *cli.Command {
-	return &cli.Command{
+	return args.DataArguments(&cli.Command{
 		Name: "export", Usage: "write a collection or a query as JSON lines or CSV",
 		ArgsUsage: "NAME [FILE] [ARGS…]",
 		Description: "Writes all rows of a collection from a consistent state that includes every\n" +
@@ -77,7 +77,7 @@ func NewExport(env connect.Env) *cli.Command {
 			}
 			return err
 		},
-	}
+	})
 }
 
 func export(env connect.Env, c *cli.Context, file string) error {

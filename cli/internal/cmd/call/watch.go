@@ -35,7 +35,7 @@ type WatchOptions struct {
 // It runs the watcher of the APIs, api.Streams, over a client. Nodes keep no state for a watcher:
 // any node can continue where another stopped, and a slow watcher delays no other client.
 func NewWatch(env connect.Env) *cli.Command {
-	return &cli.Command{
+	return args.DataArguments(&cli.Command{
 		Name: "watch", Usage: "print events of the machine, or changes of keys", ArgsUsage: "[TOPIC]",
 		Description: "Prints the events of one topic, or of all, as lines of JSON until it is\n" +
 			"interrupted. It prints events in order and exactly once, even if nodes fail. Nodes\n" +
@@ -76,7 +76,7 @@ func NewWatch(env connect.Env) *cli.Command {
 			}
 			return runWatch(c.Context, o)
 		}),
-	}
+	})
 }
 
 // parse parses the flag --from.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core/access"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -46,9 +47,10 @@ func NewContext(env connect.Env) *cli.Command {
 			contextCommand(env, "show", "[NAME]", "print a context, without its secrets", 0, 1, show,
 				"Prints a context, by default the one that commands use.\n\n"+
 					"  tidelock context show prod"),
-			contextCommand(env, "remove", "NAME", "remove a context", 1, 1, remove,
+			// An earlier release may have saved a token as a name.
+			args.DataArguments(contextCommand(env, "remove", "NAME", "remove a context", 1, 1, remove,
 				"Removes a context, but not the files that it names.\n\n"+
-					"  tidelock context remove prod"),
+					"  tidelock context remove prod")),
 		},
 	}
 }

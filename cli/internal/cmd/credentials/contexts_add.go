@@ -63,9 +63,6 @@ func newAdd(env connect.Env) *cli.Command {
 
 func add(c *cli.Context, path string, s program.Streams) (connect.Result, error) {
 	name := c.Args().First()
-	if err := args.Check(nil, "the name of a context", name); err != nil {
-		return nil, args.WithNextStep(err, "give the token with --token-stdin")
-	}
 	if !regexp.MustCompile(namePattern).MatchString(name) || name == connect.NoContext {
 		return nil, exit.Usagef("the name of a context has up to 64 letters, digits and ._@-, and is "+
 			"not %s; got %.80q", connect.NoContext, name)

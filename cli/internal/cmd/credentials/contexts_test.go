@@ -257,7 +257,7 @@ func TestAddRefusesATokenThatWouldBePrinted(t *testing.T) {
 func TestErrorsHideACutTokenAndOneFromTheEnvironment(t *testing.T) {
 	const token = "tl.annabelle.lee@platform.example.co.uk.ABCDEFGHIJKLMNOPQRSTUVW234"
 	h := newHost(t)
-	h.run("context use "+token, exit.Usage, `there is no context "(a token)"`)
+	h.run("context remove "+token, exit.Usage, `there is no context "(a token)"`)
 	t.Setenv("RAFT_CONTEXT", token)
 	h.run("context show", exit.Usage, `there is no context "(a token)"`)
 }

@@ -63,12 +63,12 @@ func grantFlags() []cli.Flag {
 }
 
 func onFlag() cli.Flag {
-	return &cli.StringSliceFlag{
+	return args.Data(&cli.StringSliceFlag{
 		Name: "on",
 		Usage: "limit the role to `KIND:NAME`, of the kind command, query, topic, keys or cluster; " +
 			"NAME may end with *; may be repeated",
 		Action: refuseEmpty("--on must be KIND:NAME"),
-	}
+	})
 }
 
 // machineFlag differs from that of other commands: neither the environment nor a context sets it,

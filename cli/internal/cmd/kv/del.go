@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/keyvalue"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
@@ -19,7 +20,7 @@ type DelOptions struct {
 
 // NewDel returns the command that deletes a key of the default machine.
 func NewDel(env connect.Env) *cli.Command {
-	return &cli.Command{
+	return args.DataArguments(&cli.Command{
 		Name: "del", Usage: "delete a key", ArgsUsage: "KEY",
 		Description: "Deletes a key. Prints whether the key existed, and the index of the command\n" +
 			"in the log. With --prefix, it deletes any number of keys, 5000 per command, and prints\n" +
@@ -47,7 +48,7 @@ func NewDel(env connect.Env) *cli.Command {
 			}
 			return o.Run(c.Context, connect.Command("del", o.Key))
 		}),
-	}
+	})
 }
 
 func deleteIf(ctx context.Context, o DelOptions, revision uint64) error {

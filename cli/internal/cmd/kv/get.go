@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/keyvalue"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 )
@@ -24,7 +25,7 @@ type GetOptions struct {
 
 // NewGet returns the command that reads a key of the default machine.
 func NewGet(env connect.Env) *cli.Command {
-	return &cli.Command{
+	return args.DataArguments(&cli.Command{
 		Name: "get", Usage: "print the value of a key", ArgsUsage: "KEY",
 		Description: "Prints the value of a key. If there is no such key, it prints (nil), or null\n" +
 			"with --output json, and the exit code is still 0. With --prefix, it prints the key, a\n" +
@@ -53,7 +54,7 @@ func NewGet(env connect.Env) *cli.Command {
 			}
 			return entries{o, c.Bool("prefix"), c.Bool("details")}.run(c.Context)
 		}),
-	}
+	})
 }
 
 // raw is get with --raw. It does not report errors as JSON, which would be taken for the value.

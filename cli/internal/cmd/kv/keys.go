@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/keyvalue"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/core"
 )
 
@@ -20,7 +21,7 @@ type KeysOptions struct {
 
 // NewKeys returns the command that lists the keys of the default machine.
 func NewKeys(env connect.Env) *cli.Command {
-	return &cli.Command{
+	return args.DataArguments(&cli.Command{
 		Name: "keys", Usage: "list the keys, or those with a prefix", ArgsUsage: "[PREFIX]",
 		Description: "Prints one key per line, in order. Keys are read in pages, so their number is\n" +
 			"not limited. A key that exists throughout is printed exactly once.\n\n" +
@@ -32,7 +33,7 @@ func NewKeys(env connect.Env) *cli.Command {
 		Action: connect.Action(env, 0, 1, func(c *cli.Context, common connect.Options) error {
 			return runKeys(c.Context, KeysOptions{common, c.Args().First()})
 		}),
-	}
+	})
 }
 
 func runKeys(ctx context.Context, o KeysOptions) error {

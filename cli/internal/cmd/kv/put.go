@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/keyvalue"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 )
 
@@ -19,7 +20,7 @@ type PutOptions struct {
 
 // NewPut returns the command that sets a key of the default machine.
 func NewPut(env connect.Env) *cli.Command {
-	return &cli.Command{
+	return args.DataArguments(&cli.Command{
 		Name: "put", Aliases: []string{"set"}, Usage: "set a key to a value", ArgsUsage: "KEY VALUE",
 		Description: "Sets a key to a string value and prints the index of the command in the log,\n" +
 			"which is the new revision of the key. Without --ttl, the key does not expire.\n\n" +
@@ -64,7 +65,7 @@ func NewPut(env connect.Env) *cli.Command {
 			return runPut(c.Context, PutOptions{common, c.Args().Get(0), string(value)}, ttl,
 				keyvalue.Revision(c))
 		},
-	}
+	})
 }
 
 func runPut(ctx context.Context, o PutOptions, ttl time.Duration, revision *uint64) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/keyvalue"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/input/words"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/scripting/plain"
 	"github.com/tidelock-raft/tidelock/scripting/value"
@@ -26,7 +27,7 @@ type TxnOptions struct {
 
 // NewTxn returns the command that makes a transaction of the default machine.
 func NewTxn(env connect.Env) *cli.Command {
-	return &cli.Command{
+	return args.DataArguments(&cli.Command{
 		Name: "txn", Usage: "write several keys atomically if conditions hold", ArgsUsage: "JSON",
 		Description: "Applies all writes if all conditions hold, and prints the revision of the\n" +
 			"keys. Otherwise it fails with conflict, and writes nothing. A condition has a key with\n" +
@@ -58,7 +59,7 @@ func NewTxn(env connect.Env) *cli.Command {
 			}
 			return runTxn(c.Context, o)
 		}),
-	}
+	})
 }
 
 // parse reads conditions and writes. The machine checks what they hold, except for sizes.

@@ -106,7 +106,7 @@ func New(env connect.Env) *cli.Command {
 					&cli.Uint64Flag{Name: "last", Usage: "print the last `NUMBER` entries", DefaultText: "all"}),
 				Action: action(env, 0, 1, show),
 			},
-			{
+			args.DataArguments(&cli.Command{
 				Name: "replay", Usage: "replay the log in memory, up to an index",
 				ArgsUsage: "SOURCE [ARGUMENT...]",
 				Description: "Restores the state after an entry, from the newest earlier snapshot and\n" +
@@ -117,8 +117,8 @@ func New(env connect.Env) *cli.Command {
 					"  tidelock log replay data/node2 --on-machine shop --to 21 --save shop.snap",
 				Flags:  slices.Concat(machine, []cli.Flag{connect.MachineFlag(), to}, replayFlags()),
 				Action: action(env, 1, connect.Any, replay),
-			},
-			{
+			}),
+			args.DataArguments(&cli.Command{
 				Name: "blame", Usage: "find the entry that last wrote a key", ArgsUsage: "[SOURCE] KEY",
 				Description: "Replays the log in memory and prints the last entry that wrote a key, for\n" +
 					"each collection that had it: index, term, time, client and call. It begins with\n" +
@@ -130,7 +130,7 @@ func New(env connect.Env) *cli.Command {
 				Flags: flags(append(machine, to, &cli.StringFlag{Name: "collection",
 					Usage: "search only the collection `NAME`", DefaultText: "all"})...),
 				Action: action(env, 1, 2, blame),
-			},
+			}),
 			newExplain(env),
 			newUndo(env),
 			newAudit(env),

@@ -19,9 +19,9 @@ func serviceKeys() []configfile.Known {
 	key := configfile.Text
 	return configfile.Keys("service.*.",
 		args.Data(key("url")), key("method"), key("encoding"), args.Input(key("headers_file")),
-		args.Input(key("secret_file")), args.Input(key("ca_file")), key("timeout"), key("allow"),
-		key("headers"), key("machines"), key("parallel"), key("final"), key("keeps_keys"),
-		key("rate"),
+		args.Input(key("secret_file")), args.Input(key("ca_file")), key("timeout"),
+		args.Data(key("allow")), key("headers"), key("machines"), key("parallel"), key("final"),
+		key("keeps_keys"), key("rate"),
 	)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core"
 	"github.com/tidelock-raft/tidelock/core/quote"
@@ -58,7 +59,7 @@ func retry(c *cli.Context, o connect.Options) error {
 }
 
 func answerCommand(env connect.Env) *cli.Command {
-	return &cli.Command{
+	return args.DataArguments(&cli.Command{
 		Name: "answer", Usage: "supply the answer to a held request",
 		ArgsUsage: "ID STATUS [BODY]",
 		Description: "Gives this answer to the command that waits for it. If the command fails, the\n" +
@@ -76,7 +77,7 @@ func answerCommand(env connect.Env) *cli.Command {
 			}
 			return operate(c.Context, o, scripting.EncodeAnswerHeld(c.Args().First(), status, []byte(body)))
 		}),
-	}
+	})
 }
 
 // ParseCallStatus parses the status with which an operator answers a call.

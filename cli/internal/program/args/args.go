@@ -210,5 +210,5 @@ func (s *sorter) sorted(program string) ([]string, error) {
 	if len(s.rest) > 0 {
 		words = append(append(words, "--"), s.rest...)
 	}
-	return words, nil
+	return words, s.checkArguments()
 }

@@ -38,6 +38,14 @@ type (
 // row. Only such a flag accepts a token.
 func Data(f libraryFlag) cli.Flag { return &dataFlag{kind{f}} }
 
+// DataArguments declares that the arguments of a command may be a user's data, and returns the
+// command. Only such a command accepts a token as an argument. The mark is the field Args, which
+// the library reads only for the help of a command without ArgsUsage.
+func DataArguments(c *cli.Command) *cli.Command {
+	c.Args = true
+	return c
+}
+
 // NodeID declares that a flag takes the id of a node, and so also its name, such as node2.
 func NodeID(f libraryFlag) cli.Flag { return &nodeFlag{kind{f}} }
 

@@ -3,6 +3,7 @@ package args
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -34,6 +35,14 @@ func Check(f cli.Flag, setting, text string) error {
 		return nil
 	}
 	return &TokenError{Setting: setting}
+}
+
+// checkArguments is Check for the arguments of the command, unless it is from DataArguments.
+func (s *sorter) checkArguments() error {
+	if s.command.Args {
+		return nil
+	}
+	return Check(nil, "an argument", strings.Join(s.rest, " "))
 }
 
 // CheckVariable is Check for the environment variable of a flag that Read has not seen.

@@ -115,6 +115,8 @@ func TestChangesThatAreRefused(t *testing.T) {
 		"add 4 h":         {exit.Usage, `add: "h" is not host:port`},
 		"add 4 grpc://h":  {exit.Usage, `add: "grpc://h" is not host:port`},
 		"address 4 h:1:2": {exit.Usage, `address: "h:1:2" is not host:port`},
+
+		"add 4 tl.ada." + strings.Repeat("A", 26) + ":9004": {exit.Usage, "must not contain a token"},
 	} {
 		line := append([]string{"cluster"}, strings.Fields(words)...)
 		got := clusterForTest(unsafe).Run(t, commands, "", line...)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/cmd/kv/keyvalue"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -48,7 +49,7 @@ const maxSignals = 32
 func New(env connect.Env) *cli.Command { return newCommand(action(env)) }
 
 func newCommand(action cli.ActionFunc) *cli.Command {
-	return &cli.Command{
+	return args.DataArguments(&cli.Command{
 		Name: commandName, Usage: "run a command while holding a lock",
 		ArgsUsage: "NAME -- COMMAND [ARGS…]",
 		Description: "Waits for the lock, renews it while the command runs or is suspended, and\n" +
@@ -70,7 +71,7 @@ func newCommand(action cli.ActionFunc) *cli.Command {
 			Usage: "maximum `TIME` to wait for the lock",
 		}),
 		Action: action,
-	}
+	})
 }
 
 // host has what the operating system provides to the holder of a lock.

@@ -18,6 +18,7 @@ import (
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/connect/fleet"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/cli/internal/recovery/moment/past"
 	"github.com/tidelock-raft/tidelock/core"
@@ -37,7 +38,7 @@ const parallelEvals = 4
 
 // New returns the command.
 func New(env connect.Env) *cli.Command {
-	return &cli.Command{
+	return args.DataArguments(&cli.Command{
 		Name: "eval", Usage: "run read-only Lua on the state", ArgsUsage: "[LUA | FILE.lua | -]",
 		Description: "Runs a Lua expression, or statements with a return, on a frozen view of the\n" +
 			"machine, and prints the result. Its collections are global variables. Commands\n" +
@@ -82,7 +83,7 @@ func New(env connect.Env) *cli.Command {
 				return at.On(o).Query(c.Context, one)
 			})
 		}),
-	}
+	})
 }
 
 func sourceOf(c *cli.Context, o connect.Options) (string, error) {

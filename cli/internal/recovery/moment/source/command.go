@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidelock-raft/tidelock/cli/internal/connect"
 	"github.com/tidelock-raft/tidelock/cli/internal/program"
+	"github.com/tidelock-raft/tidelock/cli/internal/program/args"
 	"github.com/tidelock-raft/tidelock/cli/internal/program/exit"
 	"github.com/tidelock-raft/tidelock/core/quote"
 )
@@ -51,33 +52,33 @@ func (s Source) Suffix() string {
 // first argument. Both are for a shell.
 func Again(c *cli.Context, source string) string {
 	words := []string{"tidelock log", c.Command.Name, source}
-	var args []string
+	var arguments []string
 	for _, arg := range c.Args().Slice() {
-		args = append(args, quote.Shell(arg))
+		arguments = append(arguments, quote.Shell(arg))
 	}
 	looksLikeFlag := func(arg string) bool { return strings.HasPrefix(arg, "-") }
 	if slices.ContainsFunc(c.Args().Slice(), looksLikeFlag) {
-		args = append([]string{"--"}, args...)
+		arguments = append([]string{"--"}, arguments...)
 	} else {
-		words, args = append(words, args...), nil
+		words, arguments = append(words, arguments...), nil
 	}
 	for _, f := range c.Command.Flags {
-		name := f.Names()[0]
-		_, isText := f.(*cli.StringFlag)
+		name, plain := f.Names()[0], args.Plain(f)
+		_, isText := plain.(*cli.StringFlag)
 		if !program.Said(c, name) || name == "target" || name == "from" && isText {
 			continue
 		}
 		values := []string{c.String(name)}
-		if _, isList := f.(*cli.StringSliceFlag); isList {
+		if _, isList := plain.(*cli.StringSliceFlag); isList {
 			values = c.StringSlice(name)
 		}
 		for _, value := range values {
-			if _, isBool := f.(*cli.BoolFlag); isBool && c.Bool(name) {
+			if _, isBool := plain.(*cli.BoolFlag); isBool && c.Bool(name) {
 				words = append(words, "--"+name)
 			} else {
 				words = append(words, quote.Shell("--"+name+"="+value))
 			}
 		}
 	}
-	return strings.Join(append(words, args...), " ")
+	return strings.Join(append(words, arguments...), " ")
 }
