@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/urfave/cli/v2"
@@ -33,12 +34,39 @@ func programNamed(name string, s program.Streams) *cli.Command {
 // output runs a command line, and returns what it prints.
 func output(t *testing.T, want exit.Code, words ...string) string {
 	t.Helper()
+	return outputOf(t, programNamed, want, words)
+}
+
+// outputOf is output for the program that a function returns.
+func outputOf(
+	t *testing.T, named func(string, program.Streams) *cli.Command, want exit.Code, words []string,
+) string {
+	t.Helper()
 	var out strings.Builder
 	s := program.Streams{Out: &out, Err: &out}
-	if got := program.Run(t.Context(), s, programNamed(words[0], s), words); got != want {
+	if got := program.Run(t.Context(), s, named(words[0], s), words); got != want {
 		t.Fatalf("%s: got the code %d, want %d: %s", words, got, want, &out)
 	}
 	return out.String()
+}
+
+// described memoizes programs. To make all flags takes longer than to print a help.
+var described = sync.OnceValue(programs)
+
+// forHelp is programNamed for a line that only asks for help, and so sets no flag.
+func forHelp(name string, _ program.Streams) *cli.Command {
+	at := slices.IndexFunc(described(), func(c *cli.Command) bool { return c.Name == name })
+	return withSameFlags(described()[at])
+}
+
+// withSameFlags copies a command and those below it, because a run writes to them.
+func withSameFlags(c *cli.Command) *cli.Command {
+	c = new(*c)
+	c.Flags, c.Subcommands = slices.Clip(c.Flags), slices.Clone(c.Subcommands)
+	for i, sub := range c.Subcommands {
+		c.Subcommands[i] = withSameFlags(sub)
+	}
+	return c
 }
 
 // helps memoizes help, because several tests read that of every command.
@@ -49,14 +77,14 @@ func help(t *testing.T, path ...string) string {
 	t.Helper()
 	key := strings.Join(path, " ")
 	if _, ok := helps[key]; !ok {
-		helps[key] = output(t, exit.OK, append(slices.Clone(path), "--help-all")...)
+		helps[key] = outputOf(t, forHelp, exit.OK, append(slices.Clone(path), "--help-all"))
 	}
 	return helps[key]
 }
 
 func TestHelpIsShortAndSaysWhereTheRestIs(t *testing.T) {
 	for _, c := range program.Walk(programs()...) {
-		short := output(t, exit.OK, append(slices.Clone(c.Path), "--help")...)
+		short := outputOf(t, forHelp, exit.OK, append(slices.Clone(c.Path), "--help"))
 		if n := strings.Count(short, "\n"); n > maxHelpLines {
 			t.Errorf("%s --help has %d lines, want at most %d", c.Path, n, maxHelpLines)
 		}
