@@ -1,6 +1,6 @@
 // Package machine is the group of commands for the machines of a cluster: machine create, list,
-// describe, set, restore and drop. Other commands choose a machine with --on-machine; package moves
-// changes their placement.
+// describe, set, restore and drop. Other commands choose a machine with --on-machine; package
+// cluster/change changes their placement.
 package machine
 
 import (
